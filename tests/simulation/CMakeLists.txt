@@ -1,6 +1,7 @@
 # The shipped kernel/replica in virtual time. `world` has the nodes, their faults and the checks, and
 # `random` draws runs from a seed. The other folders hold stories with a known course, by subject.
-add_library(simulation_world STATIC world/disk.cpp world/error_judge.cpp world/mesh_constraint.cpp
+add_library(simulation_world STATIC world/checks.cpp world/disk.cpp world/error_checker.cpp world/faults.cpp
+            world/mesh_constraint.cpp world/pair_world.cpp
             world/mesh_world.cpp world/metadata_tools.cpp world/model.cpp world/network.cpp world/node.cpp
             world/node_recovery.cpp world/observer.cpp world/wiretap.cpp world/world.cpp
             random/history.cpp random/history_commands.cpp random/history_faults.cpp random/history_fencing.cpp

@@ -308,6 +308,7 @@ def main() -> int:
     parser.add_argument("--varied", action="store_true", help="a mesh with fencing, or with protocol A or B")
     parser.add_argument("--pass-on", action="store_true", help="a mesh whose disks fail often, under pass_on")
     parser.add_argument("--mixed", action="store_true", help="a mesh in the language of DRBD 9")
+    parser.add_argument("--all-faults", action="store_true", help="every fault of machines, links and disks")
     parser.add_argument("--count", type=int, default=1_000_000, help="seeds (1000000)")
     parser.add_argument("--from", dest="first", metavar="SEED",
                         help="the first seed; or `random`, as where there is no file yet")
@@ -332,7 +333,7 @@ def main() -> int:
         return once_failed(runner, options.jobs)
     kinds = ("commits", "indirect", "large", "cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
              "protocols", "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance", "partial", "pass-on",
-             "primaries")
+             "primaries", "all-faults")
     kind = [f"--{name}" for name in kinds if getattr(options, name.replace("-", "_"))]
     return run(options, kind, runner)
 

@@ -1,6 +1,6 @@
 // Commands around snapshots and failed disks, in a pair and in a mesh.
 #include "simulation/world/mesh_world.hpp"
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 
 // Last: these make a macro of the name fail.
 #include "simulation/stories/mesh_story.hpp"

@@ -184,8 +184,8 @@ void of_two_nodes_that_mount_at_once_one_succeeds(void**) {
             it.run_for(delay);
             it.writes(0);
             it.calm_down();
-            assert_int_equal(it.errors, 1);
-            assert_int_equal(it.completed, 3);
+            assert_int_equal(it.errors(), 1);
+            assert_int_equal(it.completed(), 3);
         }
     }
 }
@@ -198,7 +198,7 @@ void a_write_that_has_failed_promotes_nobody(void**) {
     it.submit(1, 0, mesh_world::operation::write, 0, 8);
     assert_done(it.promote(0));
     it.run_for(replica::milliseconds(50));
-    assert_int_equal(it.errors, 1);
+    assert_int_equal(it.errors(), 1);
     it.demote(0);
     assert_false(it.run_until([&it] { return it.is_primary(1); }, replica::seconds(20)));
 }

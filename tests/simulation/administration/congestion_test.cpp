@@ -151,7 +151,7 @@ void a_primary_that_is_ahead_does_not_go_on_with_the_disk_that_is_behind(void**)
     it.nodes[1]->data_disk(0).unhang();
     const auto detach = [&](bool force) {
         return it
-            .run([&](replica::on_outcome done) {
+            .await([&](replica::on_outcome done) {
                 it.nodes[0]->machine().detach(0, force, std::move(done));
             })
             .ok;

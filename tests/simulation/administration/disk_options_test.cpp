@@ -366,7 +366,7 @@ void disk_timeout_of_the_peers_disk_lets_the_primary_go_on(void**) {
     // What it missed is resynced when it has its disk back, which it can have only when the old
     // requests are over.
     const auto refused =
-        it.run([&](replica::on_outcome done) { it.nodes[1]->attach(0, std::move(done)); });
+        it.await([&](replica::on_outcome done) { it.nodes[1]->attach(0, std::move(done)); });
     assert_false(refused.ok);
     assert_int_equal(refused.code, 124);
     it.nodes[1]->data_disk(0).unhang();
@@ -427,7 +427,7 @@ void disk_timeout_ends_an_attach_that_hangs(void**) {
     story it(settings);
     it.nodes[0]->data_disk(0).faults.hung = true;
     const auto refused =
-        it.run([&](replica::on_outcome done) { it.nodes[0]->attach(0, std::move(done)); });
+        it.await([&](replica::on_outcome done) { it.nodes[0]->attach(0, std::move(done)); });
     assert_false(refused.ok);
     assert_int_equal(refused.code, 118);
     assert_true(refused.text.find("disk-timeout") != std::string::npos);

@@ -126,7 +126,7 @@ void resume_io_ends_a_handshake_that_takes_too_long(void**) {
     it.net.faults.cut = true;
     it.write(a, 0, 0, 8); // B lacks it
     it.run_for(10 * millisecond);
-    it.run([&](replica::on_outcome done) { it.nodes[a]->machine().suspend_io(std::move(done)); });
+    it.await([&](replica::on_outcome done) { it.nodes[a]->machine().suspend_io(std::move(done)); });
     it.lose_link();
     it.nodes[b]->grow_device(0, 24576);
     it.nodes[b]->metadata_disk(0).faults.latency_max = 2 * second;
@@ -190,7 +190,7 @@ void who_asks_to_part_and_can_not_any_more_meets_the_peer_anew(void**) {
 void a_disk_is_not_attached_again_before_the_peer_has_answered_to_it(void**) {
     simulation::story it(simulation::story::small_pair());
     const auto detach = [&](bool force) {
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[a]->machine().detach(0, force, std::move(done));
         });
     };
@@ -218,7 +218,7 @@ void invalidate_remote_is_not_forgotten(void**) {
     it.net.faults.window_bytes = 64;
     it.wait([&] { return it.nodes[a]->state().connection == connection::wf_report_params; },
             "the two meet");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[a]->peer().invalidate_remote(0, std::move(done));
     });
     it.net.faults = {};
@@ -264,7 +264,7 @@ void what_a_connected_primary_gives_up_is_made_equal(void**) {
     it.nodes[a]->end_helper(it.last_call(a).id, 6);
     it.run_for(second);
     it.expect(it.frozen() && it.peer_disk_of(a) == disk::up_to_date, "connected, and frozen");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[a]->machine().secondary_with_errors(std::move(done));
     });
     it.run_for(30 * second);

@@ -236,7 +236,7 @@ void allow_two_primaries_lets_both_be_primary(void**) {
         settings.net.allow_two_primaries = allowed;
         story it(settings);
         it.up_and_synced();
-        const auto ended = it.run([&](replica::on_outcome done) {
+        const auto ended = it.await([&](replica::on_outcome done) {
             it.nodes[1]->machine().primary(false, std::move(done));
         });
         assert_int_equal(ended.ok, allowed);
@@ -343,7 +343,7 @@ std::uint64_t kib_sent_by_a_second_sync(const char* algorithm, bool after_crash_
         return it.status(1).at[only_peer].sent_kib;
     }
     const auto before = it.status(0).at[only_peer].sent_kib;
-    it.check(it.run([&](replica::on_outcome done) {
+    it.check(it.await([&](replica::on_outcome done) {
                    it.nodes[1]->machine().invalidate(0, std::move(done));
                }).ok,
              "invalidate");
@@ -377,7 +377,7 @@ void verify_alg_is_what_online_verify_needs(void**) {
         simulation::sector changed{};
         changed[7] = std::byte{1};
         it.nodes[1]->data_disk(0).write_now(512 * 80, changed);
-        const auto ended = it.run([&](replica::on_outcome done) {
+        const auto ended = it.await([&](replica::on_outcome done) {
             it.nodes[0]->peer().verify(0, 0, ~std::uint64_t{0}, std::move(done));
         });
         if (algorithm[0] == 0) {

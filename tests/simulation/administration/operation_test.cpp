@@ -14,7 +14,7 @@ using state::connection;
 using state::disk;
 
 replica::outcome detach(story& it, unsigned side, replica::volume_number volume = 0) {
-    return it.run([&](replica::on_outcome done) {
+    return it.await([&](replica::on_outcome done) {
         it.nodes[side]->machine().detach(volume, false, std::move(done));
     });
 }
@@ -216,7 +216,7 @@ void a_second_primary_needs_the_option(void**) {
     story it;
     it.up_and_synced();
     const auto refused =
-        it.run([&](replica::on_outcome done) { it.nodes[1]->machine().primary(false, done); });
+        it.await([&](replica::on_outcome done) { it.nodes[1]->machine().primary(false, done); });
     it.expect(!refused.ok && refused.is_state_change && refused.code == -1, "-1");
     it.some_writes_succeed(0, 5);
     it.converge();
@@ -254,7 +254,7 @@ void a_frozen_pair_has_equal_disks(void**) {
         it.up_and_synced();
         it.some_writes(0, 20);
         const auto frozen =
-            it.run([&](replica::on_outcome done) { it.nodes[0]->machine().suspend_io(done); });
+            it.await([&](replica::on_outcome done) { it.nodes[0]->machine().suspend_io(done); });
         it.expect(frozen.ok, "suspend-io");
         it.run_for(second); // what was under way ends
         it.write(0, 0, 0, 128);
@@ -264,7 +264,7 @@ void a_frozen_pair_has_equal_disks(void**) {
         }
         it.data_areas_are_equal();
         it.expect(
-            it.run([&](replica::on_outcome done) { it.nodes[0]->machine().resume_io(done); }).ok,
+            it.await([&](replica::on_outcome done) { it.nodes[0]->machine().resume_io(done); }).ok,
             "resume-io");
         it.all_requests_end();
         it.expect(it.writes_failed == 0, "all went on");
@@ -304,7 +304,7 @@ void requests_frozen_by_the_loss_of_the_peer_are_sent_again(void**) {
 void a_new_pair_is_declared_equal_without_a_sync(void**) {
     story it;
     it.up();
-    const auto done = it.run([&](replica::on_outcome then) {
+    const auto done = it.await([&](replica::on_outcome then) {
         it.nodes[0]->machine().new_current_uuid(0, true, std::move(then));
     });
     it.expect(done.ok, "new-current-uuid --clear-bitmap");
@@ -324,13 +324,13 @@ void a_new_pair_is_declared_equal_without_a_sync(void**) {
 void a_pair_that_was_declared_equal_stays_so_after_a_full_sync(void**) {
     story it;
     it.up();
-    it.run([&](replica::on_outcome then) {
+    it.await([&](replica::on_outcome then) {
         it.nodes[0]->machine().new_current_uuid(0, true, std::move(then));
     });
     it.expect_within([&] { return it.is_in_sync(); }, "both UpToDate", second);
     it.expect(it.primary(0), "promoted");
     it.some_writes_succeed(0, 10);
-    it.run(
+    it.await(
         [&](replica::on_outcome then) { it.nodes[0]->machine().invalidate(0, std::move(then)); });
     it.converge();
     const auto generation = [&](unsigned side) {
@@ -358,14 +358,14 @@ void a_disk_that_is_attached_while_suspended_forgets_the_lost_connection(void**)
     it.expect_within([&] { return it.state_of(0).disk == disk::diskless; }, "no disk");
     it.expect_within([&] { return it.both(connection::wf_connection); }, "both have given up");
     it.nodes[0]->data_disk(0).faults.dead = false;
-    it.run([&](replica::on_outcome done) { it.nodes[0]->machine().suspend_io(std::move(done)); });
+    it.await([&](replica::on_outcome done) { it.nodes[0]->machine().suspend_io(std::move(done)); });
     it.expect(it.attach(0), "attached again");
     it.net.faults.cut = false;
     it.expect_within([&] { return it.net.connected(); }, "they meet");
     bool parted = false;
     it.on_event = [&] { parted |= !it.net.connected(); };
     it.expect_within([&] { return it.both(connection::connected); }, "connected again");
-    it.run([&](replica::on_outcome done) { it.nodes[0]->machine().resume_io(std::move(done)); });
+    it.await([&](replica::on_outcome done) { it.nodes[0]->machine().resume_io(std::move(done)); });
     it.some_writes(0, 5);
     it.flush(0, 0);
     it.run_for(120 * second);
@@ -377,7 +377,7 @@ void a_primary_is_not_outdated_connected_or_not(void**) {
     story it(simulation::small_pair());
     it.up_and_synced();
     const auto outdated = [&] {
-        return it.run(
+        return it.await(
             [&](replica::on_outcome done) { it.nodes[0]->machine().outdate(0, std::move(done)); });
     };
     it.expect(outdated().code == -2, "refused: the command ends with 17");

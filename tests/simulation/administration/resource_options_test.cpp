@@ -59,7 +59,7 @@ void resume_io_gives_up_what_on_no_data_accessible_froze(void**) {
     it.write(0, 0, 8, 8);
     it.run_for(10 * second);
     assert_false(it.quiet());
-    it.run([&](replica::on_outcome done) { it.nodes[0]->machine().resume_io(std::move(done)); });
+    it.await([&](replica::on_outcome done) { it.nodes[0]->machine().resume_io(std::move(done)); });
     it.wait([&] { return it.quiet(); }, "it ends");
     assert_int_equal(it.writes_failed, 1);
 }

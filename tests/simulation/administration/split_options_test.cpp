@@ -88,7 +88,7 @@ void always_asbp_applies_the_policies_to_an_older_split(void**) {
         for (unsigned side = 0; side < 2; ++side) {
             it.disconnect(side);
             // What they had in common is no longer their last but one generation.
-            it.check(it.run([&](replica::on_outcome done) {
+            it.check(it.await([&](replica::on_outcome done) {
                            it.nodes[side]->machine().new_current_uuid(0, true, std::move(done));
                        }).ok,
                      "new-current-uuid --clear-bitmap");

@@ -94,7 +94,7 @@ void cluster::start_daemon(node_id id) {
 }
 
 void cluster::kill_engine(node_id id) {
-    engines.print(id - 1, "THE ENGINE IS KILLED");
+    engines.say(id - 1, "THE ENGINE IS KILLED");
     engines.nodes[id - 1]->kill();
     at(id).engine_ended();
 }
@@ -109,7 +109,7 @@ void cluster::replace_engine(node_id id) {
 
 void cluster::kill_daemon(node_id id, bool with_state) {
     if (has_disk(id)) {
-        engines.print(id - 1, "THE DAEMON IS KILLED");
+        engines.say(id - 1, "THE DAEMON IS KILLED");
     }
     daemon_ends(id, with_state);
 }
@@ -127,7 +127,7 @@ void cluster::power_off(node_id id, bool with_state) {
         return;
     }
     if (has_disk(id)) {
-        engines.print(id - 1, "LOSES POWER");
+        engines.say(id - 1, "LOSES POWER");
         if (on_power_loss) {
             on_power_loss(id);
         }
@@ -170,7 +170,7 @@ void cluster::stand_still(node_id id, instant time) {
     its.still = true;
     daemons_.pause(id, true);
     if (has_disk(id)) {
-        engines.print(id - 1, "STANDS STILL");
+        engines.say(id - 1, "STANDS STILL");
         engines.nodes[id - 1]->stand_still(time);
     }
     at(id).pause(true);
@@ -186,7 +186,7 @@ void cluster::go_on(node_id id) {
     machines_.at(id).still = false;
     daemons_.pause(id, false);
     if (has_disk(id)) {
-        engines.print(id - 1, "GOES ON");
+        engines.say(id - 1, "GOES ON");
     }
     at(id).pause(false);
     network_changes(return_noticed_within);
@@ -340,10 +340,10 @@ std::string cluster::describe() {
     std::string text =
         fmt::format("record {}.{}: primary {}, in sync {}", record_.at.view, record_.at.counter,
                     record_.primary.value_or(0), fmt::join(record_.in_sync, " "));
+    text += engines.describe();
     for (node_id id = 1; id <= 2; ++id) {
-        text += fmt::format(
-            "\n    {}: {}; its daemon {}", id == 1 ? 'A' : 'B', engines.describe(id - 1),
-            daemon_up(id) ? "says: " + at(id).explain().why : std::string("is down"));
+        text += fmt::format("\n    the daemon of node {} {}", id - 1,
+                            daemon_up(id) ? "says: " + at(id).explain().why : "is down");
     }
     for (node_id id = 1; id <= size(); ++id) {
         const arbiter::test::member& its = daemons_.at(id);

@@ -11,7 +11,7 @@
 #include <string>
 
 #include "simulation/cluster/daemon_process.hpp"
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 #include "unit/arbiter/group.hpp"
 
 namespace lockstep::simulation {
@@ -31,7 +31,7 @@ public:
     cluster(std::uint64_t seed, const cluster_settings& settings);
     ~cluster() override;
 
-    world engines;
+    pair_world engines;
 
     // --- nodes ---
     node_id size() const { return settings_.nodes; }

@@ -25,7 +25,7 @@ void cluster_history::grow_devices() {
     for (const node_id id : {first, 3 - first}) {
         const std::uint64_t before = engine(id).data_disk(0).sectors();
         if ((id == first || both) && before < settings_.all.node.device_sectors + 8192) {
-            cluster_.engines.print(id - 1, fmt::format("DEVICE GROWS BY {}", added));
+            cluster_.engines.say(id - 1, fmt::format("DEVICE GROWS BY {}", added));
             engine(id).grow_device(0, before + added);
         }
     }

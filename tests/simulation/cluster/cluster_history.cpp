@@ -305,7 +305,7 @@ void cluster_history::come_to_rest() {
         cluster_.engines.fail_with("all is mended, and it does not come to rest" + what_they_say());
     }
     if (going_on()) {
-        cluster_.engines.check_converged();
+        cluster_.engines.settle();
     }
 }
 

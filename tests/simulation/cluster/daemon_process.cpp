@@ -16,7 +16,7 @@ std::string name_of(arbiter::node_id node) {
 
 } // namespace
 
-daemon_process::daemon_process(world& in, arbiter::test::member& its,
+daemon_process::daemon_process(pair_world& in, arbiter::test::member& its,
                                const daemon_settings& settings)
     : world_(in), member_(its), settings_(settings) {
     if (!has_disk()) {
@@ -247,7 +247,7 @@ void daemon_process::refuse(daemon::asker /*who*/, const std::string& why) {
 
 void daemon_process::note(const std::string& line) {
     if (has_disk()) {
-        world_.print(side(), fmt::format("lockstepd: {}", line));
+        world_.say(side(), fmt::format("lockstepd: {}", line));
     }
 }
 

@@ -33,7 +33,7 @@ public:
     static constexpr const char* resource = "data";
 
     // `its`: the arbiter's part, by turns there and not.
-    daemon_process(world& in, arbiter::test::member& its, const daemon_settings& settings);
+    daemon_process(pair_world& in, arbiter::test::member& its, const daemon_settings& settings);
 
     // It has been started, has ended, stands still or goes on.
     void started();
@@ -97,7 +97,7 @@ private:
     daemon::resource_terms terms() const;
     void tell();
 
-    world& world_;
+    pair_world& world_;
     arbiter::test::member& member_;
     const daemon_settings settings_;
 

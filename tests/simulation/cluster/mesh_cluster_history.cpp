@@ -32,7 +32,7 @@ public:
             make_peace();
         }
         result_.failure = failure().empty() ? group_.fault() : failure();
-        result_.requests = completed;
+        result_.requests = completed();
         result_.settings = fmt::format("{} disks, {} clients", settings.disks, settings.clients);
         return result_;
     }
@@ -118,7 +118,7 @@ private:
                                                each->explain().evidence)
                                  : "";
                 }
-                fail(fmt::format("not reached: {}{}", what, said));
+                fail_with(fmt::format("not reached: {}{}", what, said));
             }
         }
     }

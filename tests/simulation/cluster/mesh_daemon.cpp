@@ -185,7 +185,7 @@ void mesh_daemon::tell_engine(engines::command what) {
                 world_.peer(id_, other).disconnect(true, counted());
             }
         } else {
-            world_.fail("a command that is for a pair");
+            world_.fail_with("a command that is for a pair");
         }
     }
 }

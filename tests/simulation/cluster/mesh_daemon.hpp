@@ -59,7 +59,7 @@ private:
         due_.emplace_back([this, what] { resources_.obey(resource, what); });
     }
     void answer(node_id, std::uint64_t, arbiter::fence_answer) override {
-        world_.fail("an answer that nobody has asked for");
+        world_.fail_with("an answer that nobody has asked for");
     }
     void keep_dropped(node_id, bool dropped) override { machine_.link_dropped = dropped; }
     void fence(node_id, node_id which) override {

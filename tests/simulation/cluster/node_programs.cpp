@@ -50,7 +50,7 @@ bool is_outdated_or_less(const replica::outcome& end) {
 
 } // namespace
 
-node_programs::node_programs(world& in, unsigned side, daemon_calls daemon)
+node_programs::node_programs(pair_world& in, unsigned side, daemon_calls daemon)
     : world_(in), side_(side), daemon_(std::move(daemon)) {}
 
 void node_programs::after(instant delay_max, std::function<void()> what) {
@@ -60,7 +60,7 @@ void node_programs::after(instant delay_max, std::function<void()> what) {
 // --- drbdadm ---
 
 void node_programs::run(command what, engines::engine_commands::on_end ended) {
-    world_.print(side_, fmt::format("lockstepd: drbdadm {}", name_of(what)));
+    world_.say(side_, fmt::format("lockstepd: drbdadm {}", name_of(what)));
     orders_.push_back({what, std::move(ended)});
     begin();
 }
@@ -99,7 +99,7 @@ void node_programs::carry_out(std::uint64_t number, command what) {
         }
         const bool good = what == command::outdate ? is_outdated_or_less(how) : how.ok;
         if (!good) {
-            world_.print(side_, fmt::format("drbdadm {}: {}", name_of(what), how.text));
+            world_.say(side_, fmt::format("drbdadm {}: {}", name_of(what), how.text));
         }
         after(5 * millisecond, [this, number, good, text = how.text] {
             end(number, {good ? 0 : 1, false, text});
@@ -224,8 +224,8 @@ void node_programs::answer(std::uint64_t request, arbiter::fence_answer with) {
         if (its.request != request) {
             continue;
         }
-        world_.print(side_, fmt::format("lockstepd: fence-peer ({}) is answered by {}", its.reason,
-                                        static_cast<int>(with)));
+        world_.say(side_, fmt::format("lockstepd: fence-peer ({}) is answered by {}", its.reason,
+                                      static_cast<int>(with)));
         const instant takes = world_.random.percent(80) ? 20 * millisecond : 3 * second;
         after(takes, [this, id = id, incarnation = its.engine, with] {
             engine().answer_helper(incarnation, id, static_cast<int>(with));

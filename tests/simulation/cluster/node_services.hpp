@@ -6,7 +6,7 @@
 #include <functional>
 
 #include "daemon/resources/node_ports.hpp"
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 
 namespace lockstep::simulation {
 

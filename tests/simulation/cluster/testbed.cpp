@@ -61,7 +61,7 @@ public:
     node_programs* handlers(unsigned id) override { return cluster_.at(id + 1).programs(); }
     void isolate(const std::set<unsigned>& ids) override { cluster_.split(parts_for(ids)); }
     bool replicas_are_in_sync() override { return cluster_.engines.is_in_sync(); }
-    void compare_replicas() override { cluster_.engines.check_converged(); }
+    void compare_replicas() override { cluster_.engines.settle(); }
     std::string broken_promise() override { return cluster_.engines.failure(); }
     std::string description() override { return cluster_.describe(); }
 
@@ -92,7 +92,7 @@ private:
 class mesh_testbed final : public testbed, mesh_cluster {
 public:
     explicit mesh_testbed(const run_options& options) : mesh_cluster(options) {
-        on_written = [this](unsigned id) { on_write_acknowledged(id); };
+        on_acknowledged = [this](unsigned id, const client_request&) { on_write_acknowledged(id); };
         begin();
         const bool has_device = random.percent(50);
         for (unsigned id = 0; id < size(); ++id) {

@@ -11,7 +11,7 @@
 #include "node_programs.hpp"
 #include "node_services.hpp"
 #include "simulation/random/random_run.hpp"
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 
 namespace lockstep::simulation {
 

@@ -7,7 +7,7 @@ namespace lockstep::simulation {
 namespace {
 
 char letter(unsigned side) {
-    return side == 0 ? 'A' : 'B';
+    return side;
 }
 
 } // namespace

@@ -1,6 +1,6 @@
 // Once attached and connected, the replica allocates nothing to serve requests: neither the
 // Primary's nor the Secondary's half, whatever the protocol.
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 #include "support/allocation_count.hpp"
 
 // Last: it makes a macro of the name fail.
@@ -14,7 +14,7 @@ namespace {
 // Twice what 67 extents span, so that the activity log forgets while it serves.
 constexpr std::uint64_t extents = 134;
 
-void serve(world& both, unsigned rounds) {
+void serve(pair_world& both, unsigned rounds) {
     const auto done_before = both.requests_done;
     for (unsigned round = 0; round < rounds; ++round) {
         for (std::uint64_t each = 0; each < 16; ++each) {
@@ -37,7 +37,7 @@ void requests_are_served_without_allocation(
     settings.disk.al_extents = 67;
     settings.net.protocol = protocol;
     settings.disk.fencing = fencing;
-    world both(1, settings);
+    pair_world both(1, settings);
     for (auto& each : both.nodes) {
         create_metadata_in_sync(each->metadata_at(0), 0x1234567812345678U);
         each->start();
@@ -74,7 +74,7 @@ void three_replicas_are_served_without_allocation(void**) {
     }
     const auto after = support::allocation_count();
     support::count_allocations_while(nullptr);
-    assert_int_equal(it.completed, 180);
+    assert_int_equal(it.completed(), 180);
     assert_int_equal(after - before, 0);
 }
 

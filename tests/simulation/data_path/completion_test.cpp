@@ -109,7 +109,7 @@ void fua_that_an_old_peer_has_only_cached_fails_where_no_disk_has_it(void**) {
     story it(with_protocol(protocol::c));
     it.net.dialect.version_max = 93;
     it.up_and_synced();
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[0]->machine().detach(0, true, std::move(done)); });
     it.run_for(second);
     it.nodes[1]->data_disk(0).faults.flush_latency = 5 * second;
@@ -130,7 +130,7 @@ void what_the_peer_lacks_is_safe_before_the_resync(void**) {
         it.net.faults.cut_from[0] = true;
         it.write(0, 0, 0, 8, true);
         it.run_for(10 * millisecond);
-        it.run(
+        it.await(
             [&](replica::on_outcome done) { it.nodes[0]->machine().suspend_io(std::move(done)); });
         it.net.break_connection();
         it.expect_within([&] { return !it.net.connected(); }, "the link is lost");
@@ -345,7 +345,7 @@ void a_crashed_primary_resyncs_the_extents_of_its_log_and_no_more(void**) {
     it.up_and_synced();
     // A new life of A, so that its log knows nothing of the first sync.
     it.expect(it.secondary(0), "demoted");
-    it.run([&](replica::on_outcome done) { it.nodes[0]->machine().detach(0, false, done); });
+    it.await([&](replica::on_outcome done) { it.nodes[0]->machine().detach(0, false, done); });
     it.expect(it.attach(0), "attached");
     it.expect(it.wait_in_sync(), "in sync");
     it.expect(it.primary(0), "promoted");

@@ -84,7 +84,7 @@ void writes_to_the_same_blocks_end_up_the_same(void**) {
     both_primary it;
     for (unsigned connection = 0; connection < 8; ++connection) {
         it.clash_often();
-        it.check_converged();
+        it.settle();
         it.connect_anew();
     }
     it.expect(it.writes_failed == 0, "all writes succeed");
@@ -98,7 +98,7 @@ void so_they_do_with_an_older_version(void**) {
     for (unsigned connection = 0; connection < 8; ++connection) {
         it.connect_anew();
         it.clash_often();
-        it.check_converged();
+        it.settle();
     }
     it.converge();
 }
@@ -127,7 +127,7 @@ void a_conflict_that_a_broken_connection_cuts_off_ends(void**) {
         it.net.break_connection();
         it.wait_quiet();
         it.expect(it.wait_in_sync(), "connected again");
-        it.check_converged();
+        it.settle();
     }
     it.converge();
 }
@@ -231,7 +231,7 @@ void verify_what_lost(unsigned asks, instant later) {
     for (unsigned side = 0; side < 2; ++side) {
         it.nodes[side]->machine().suspend_io([](const replica::outcome&) {});
     }
-    const auto ended = it.run([&](replica::on_outcome done) {
+    const auto ended = it.await([&](replica::on_outcome done) {
         it.nodes[asks]->peer().verify(0, 0, 512, std::move(done));
     });
     it.expect(ended.ok, "a verify begins");

@@ -23,7 +23,7 @@ struct borrowed_log : simulation::story {
     }
 
     borrowed_log() : story(wide()) {
-        const auto detached = run([this](replica::on_outcome done) {
+        const auto detached = await([this](replica::on_outcome done) {
             nodes[a]->machine().detach(0, false, std::move(done));
         });
         expect(detached.ok, "A gives up its disk");

@@ -27,7 +27,7 @@ void damage(story& it, unsigned side, std::uint64_t first_block, unsigned count)
 }
 
 replica::outcome verify(story& it, unsigned side, std::uint64_t first, std::uint64_t stop) {
-    return it.run([&](replica::on_outcome done) {
+    return it.await([&](replica::on_outcome done) {
         it.nodes[side]->peer().verify(0, first, stop, std::move(done));
     });
 }
@@ -105,7 +105,7 @@ void checksums_find_the_one_block_that_differs(void**) {
         it.some_writes_succeed(0, 10);
         damage(it, 1, 300, 3);
         const std::uint64_t sent = it.nodes[0]->status().volumes[0].at[only_peer].sent_kib;
-        const auto done = it.run([&](replica::on_outcome then) {
+        const auto done = it.await([&](replica::on_outcome then) {
             it.nodes[1]->machine().invalidate(0, std::move(then));
         });
         it.expect(done.ok, "invalidate");
@@ -199,7 +199,7 @@ void a_disk_that_is_detached_during_a_verify_holds_up_no_write(void**) {
     it.up_and_synced();
     it.net.faults.window_bytes = 64; // one packet at a time
     it.expect(verify(it, 0, 0, to_the_end).ok, "verify");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[1]->machine().detach(0, false, std::move(done));
     });
     it.net.faults.window_bytes = 256 * 1024;
@@ -245,7 +245,7 @@ void differences_between_two_secondaries_stay_marked_until_one_is_invalidated(vo
     it.connect_both();
     it.run_for(5 * second);
     it.expect(it.out_of_sync_kib(0) == 12 && it.out_of_sync_kib(1) == 12, "still marked");
-    it.run([&](const replica::on_outcome& done) {
+    it.await([&](const replica::on_outcome& done) {
         it.nodes[1]->machine().invalidate(0, done, false);
     });
     it.expect_within([&] { return it.out_of_sync_kib(0) == 0 && it.is_in_sync(); }, "repaired");
@@ -343,7 +343,7 @@ void a_pause_that_ends_with_a_verify_holds_up_no_resync(void**) {
                      "A has ended");
     it.nodes[0]->peer().resume_sync(0, [](const replica::outcome&) {});
     wait_verified(it);
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[1]->machine().invalidate(0, std::move(done)); });
     it.converge();
 }

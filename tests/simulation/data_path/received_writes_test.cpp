@@ -33,7 +33,7 @@ struct slow_peer : story {
     }
 
     void detach(unsigned side, bool force) {
-        run([&](replica::on_outcome done) {
+        await([&](replica::on_outcome done) {
             nodes[side]->machine().detach(0, force, std::move(done));
         });
     }
@@ -77,7 +77,7 @@ void a_generation_is_not_older_than_what_it_stands_for(void**) {
         for (instant at = 0; at < 120 * millisecond; at += 2 * millisecond) {
             slow_peer it(wanted);
             it.durable_writes();
-            it.run([&](replica::on_outcome done) {
+            it.await([&](replica::on_outcome done) {
                 it.nodes[it.a]->machine().detach(0, true, std::move(done));
             });
             it.run_for(at);
@@ -343,7 +343,7 @@ void a_write_of_an_earlier_connection_settles_nothing(void**) {
     settings.net.timeout_ds = 600; // B does not reconnect while its disk has an overdue write
     slow_peer it(settings, 40 * millisecond);
     const auto pause = [&](bool paused) {
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             auto& machine = it.nodes[it.a]->machine();
             paused ? machine.peer(only_peer).pause_sync(0, std::move(done))
                    : machine.peer(only_peer).resume_sync(0, std::move(done));
@@ -388,7 +388,7 @@ void a_resync_ends_with_a_write_that_our_own_disk_has_last(void**) {
     it.net.faults.cut = true;
     it.write(it.a, 0, 0, 8);
     it.wait_quiet();
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[it.a]->peer().pause_sync(0, std::move(done)); });
     it.net.faults.cut = false;
     it.wait(
@@ -401,7 +401,7 @@ void a_resync_ends_with_a_write_that_our_own_disk_has_last(void**) {
     disk_of_a.faults.hung = true;
     it.write(it.a, 0, 0, 8);
     it.run_for(second);
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[it.a]->peer().resume_sync(0, std::move(done)); });
     it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "B has all");
     it.run_for(second);
@@ -481,7 +481,7 @@ void what_a_disk_lost_while_its_primary_was_frozen_is_resynced(void**) {
     pair.net.break_connection();
     pair.run_for(100 * millisecond);
     pair.expect(pair.nodes[story::a]->status().suspended, "A is frozen");
-    pair.run([&](replica::on_outcome done) {
+    pair.await([&](replica::on_outcome done) {
         pair.nodes[story::b]->machine().detach(1, true, std::move(done));
     });
     lost.faults.dead = true;

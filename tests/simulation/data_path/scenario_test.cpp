@@ -2,7 +2,7 @@
 #include <cstdio>
 #include <cstdlib>
 
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 
 // Last: it makes a macro of the name fail.
 #include "unit/cmocka.hpp"
@@ -11,7 +11,7 @@ namespace {
 
 using namespace lockstep;
 using replica::only_peer;
-using simulation::world;
+using simulation::pair_world;
 
 simulation::node_settings small_pair() {
     simulation::node_settings settings;
@@ -20,26 +20,24 @@ simulation::node_settings small_pair() {
     return settings;
 }
 
-void expect_good(const world& in) {
+void expect_good(const pair_world& in) {
     if (!in.failure().empty()) {
-        print_message("%s\nA: %s\nB: %s\n", in.failure().c_str(), in.describe(0).c_str(),
-                      in.describe(1).c_str());
+        print_message("%s%s\n", in.failure().c_str(), in.describe().c_str());
         fail_msg("see above");
     }
 }
 
-void expect(const world& in, bool condition, const char* what) {
+void expect(const pair_world& in, bool condition, const char* what) {
     expect_good(in);
     if (!condition) {
-        print_message("not so: %s\nA: %s\nB: %s\n", what, in.describe(0).c_str(),
-                      in.describe(1).c_str());
+        print_message("not so: %s%s\n", what, in.describe().c_str());
         fail_msg("see above");
     }
 }
 
-struct pair : world {
+struct pair : pair_world {
     explicit pair(const simulation::node_settings& settings = small_pair(), std::uint64_t seed = 1)
-        : world(seed, settings) {
+        : pair_world(seed, settings) {
         verbose = std::getenv("SIMULATION_VERBOSE") != nullptr;
         for (auto& each : nodes) {
             for (simulation::volume_number number = 0; number < settings.volumes; ++number) {
@@ -81,7 +79,7 @@ struct pair : world {
     }
     void converge() {
         expect(*this, wait_in_sync(), "in sync again");
-        check_converged();
+        settle();
         expect_good(*this);
     }
 };

@@ -113,7 +113,7 @@ void two_primaries_part_without_a_policy(void**) {
     assert_int_equal(it.role_of(it.a), role::primary);
     assert_int_equal(it.role_of(it.b), role::primary);
     // By hand: the victim is demoted first.
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->peer().disconnect(false, std::move(done));
     });
     assert_false(it.nodes[it.a]->connect(true).ok); // --discard-my-data as Primary
@@ -272,7 +272,7 @@ void a_primary_that_is_a_sync_target_is_fenced_as_well(void**) {
         "a resync");
     it.nodes[it.a]->data_disk(0).faults.hung = true;
     it.wait([&] { return !it.frozen(it.b); }, "B goes on without A's disk");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->peer().disconnect(true, std::move(done));
     });
     it.write(it.b, 0, 0, 8);
@@ -310,7 +310,7 @@ void a_disk_that_comes_back_to_one_of_two_primaries_is_resynced(void**) {
         it.write(it.a, 0, 0, 64);
         it.write(it.b, 0, 1024, 64);
         it.wait([&] { return it.frozen(it.a) && it.frozen(it.b); }, "both are frozen");
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, true, std::move(done));
         });
         it.run_for(second);

@@ -46,7 +46,8 @@ struct returning_disk : story {
             }
         }
         break_metadata();
-        run([&](replica::on_outcome done) { nodes[b]->machine().invalidate(0, std::move(done)); });
+        await(
+            [&](replica::on_outcome done) { nodes[b]->machine().invalidate(0, std::move(done)); });
         wait([&] { return disk_of(b) == disk::diskless; }, "the disk is dropped");
         break_metadata(false);
     }
@@ -72,7 +73,7 @@ void a_source_forgets_the_handler_of_a_resync_whose_target_has_failed(void**) {
 void a_connection_that_is_lost_meanwhile_costs_no_disk(void**) {
     for (instant at = 0; at < 20 * millisecond; at += millisecond) {
         returning_disk it;
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.b]->machine().detach(0, false, std::move(done));
         });
         std::optional<bool> attached;
@@ -94,7 +95,7 @@ void a_connection_that_is_lost_meanwhile_costs_no_disk(void**) {
 struct slow_target : story {
     explicit slow_target(options::protocol protocol = options::protocol::c)
         : story(settings_of(protocol)) {
-        run([&](replica::on_outcome done) {
+        await([&](replica::on_outcome done) {
             nodes[a]->machine().detach(0, false, std::move(done));
         });
         for (std::uint64_t at = 0; at < 1024; at += 64) {
@@ -165,7 +166,7 @@ void a_command_for_a_disk_that_is_being_attached_waits_for_it(void**) {
             it.disconnect(it.a);
             it.disconnect(it.b);
             const std::uint64_t generation = it.volume(it.b).current_uuid;
-            it.run([&](replica::on_outcome done) {
+            it.await([&](replica::on_outcome done) {
                 it.nodes[it.b]->machine().detach(0, false, std::move(done));
             });
             std::optional<bool> attached;
@@ -196,7 +197,7 @@ void a_connection_that_is_made_meanwhile_compares_the_generations(void**) {
             it.expect(it.secondary(it.a), "demoted");
             it.disconnect(side);
             it.disconnect(1 - side);
-            it.run([&](replica::on_outcome done) {
+            it.await([&](replica::on_outcome done) {
                 it.nodes[side]->machine().detach(0, false, std::move(done));
             });
             it.expect(it.primary(1 - side), "the other one is Primary");
@@ -256,7 +257,7 @@ void a_generation_that_was_not_stored_is_undone(void**) {
             it.wait([&] { return !it.net.connected(); }, "the link is lost");
             it.run_for(at);
             if (by_force) {
-                it.run([&](replica::on_outcome done) {
+                it.await([&](replica::on_outcome done) {
                     it.nodes[it.a]->machine().detach(0, true, std::move(done));
                 });
             } else {
@@ -289,7 +290,7 @@ void what_only_a_lost_disk_has_is_written_again(void**) {
         it.write(it.a, 0, 64, 64);
         it.wait([&] { return it.frozen(); }, "frozen");
         it.run_for(at);
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, true, std::move(done));
         });
         it.nodes[it.b]->start();
@@ -308,7 +309,7 @@ void what_only_a_lost_disk_has_is_written_again(void**) {
 void resuming_io_with_the_peer_there_makes_no_generation(void**) {
     returning_disk it;
     const auto suspend = [&] {
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().suspend_io(std::move(done));
         });
     };
@@ -317,7 +318,8 @@ void resuming_io_with_the_peer_there_makes_no_generation(void**) {
     it.wait([&] { return !it.is_in_sync(); }, "the link is lost");
     it.wait([&] { return it.is_in_sync(); }, "and is back");
     it.run_for(second); // both have stored the end of the resync
-    it.run([&](replica::on_outcome done) { it.nodes[it.a]->machine().resume_io(std::move(done)); });
+    it.await(
+        [&](replica::on_outcome done) { it.nodes[it.a]->machine().resume_io(std::move(done)); });
     it.nodes[it.a]->data_disk(0).faults.dead = true;
     it.write(it.a, 0, 1024, 8);
     it.wait([&] { return it.disk_of(it.a) == disk::diskless; }, "the disk is dropped");
@@ -336,7 +338,7 @@ void two_that_attach_at_once_do_not_both_stay_source(void**) {
         it.run_for(second);
         it.net.faults.delay_max = 300 * millisecond;
         for (const unsigned side : {it.b, it.a}) {
-            it.run([&](replica::on_outcome done) {
+            it.await([&](replica::on_outcome done) {
                 it.nodes[side]->machine().detach(0, true, std::move(done));
             });
         }
@@ -374,7 +376,7 @@ void disks_that_are_attached_as_the_nodes_connect_are_compared(bool both) {
         it.wait_quiet();
         it.expect(it.secondary(it.a), "demoted again");
         for (const unsigned side : {it.a, it.b}) {
-            it.run([&](replica::on_outcome done) {
+            it.await([&](replica::on_outcome done) {
                 it.nodes[side]->machine().detach(0, false, std::move(done));
             });
         }
@@ -415,7 +417,7 @@ void commands_during_an_attach_do_not_disturb_it(void**) {
         it.expect(it.secondary(it.a), "demoted");
         it.disconnect(it.a);
         it.disconnect(it.b);
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.b]->machine().detach(0, false, std::move(done));
         });
         std::optional<bool> attached;
@@ -436,7 +438,7 @@ void a_detach_during_an_attach_comes_after_it(void**) {
     for (const unsigned side : {0U, 1U}) {
         for (instant at = 0; at < 8 * millisecond; at += 250'000) {
             returning_disk it;
-            it.run([&](replica::on_outcome done) {
+            it.await([&](replica::on_outcome done) {
                 it.nodes[side]->machine().detach(0, false, std::move(done));
             });
             std::optional<bool> attached;
@@ -462,7 +464,7 @@ void a_detach_during_an_attach_comes_after_it(void**) {
 void a_disk_that_missed_writes_is_not_current_without_the_peer(void**) {
     for (instant at = 0; at < 20 * millisecond; at += millisecond) {
         returning_disk it;
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, false, std::move(done));
         });
         it.write(it.a, 0, 0, 64);

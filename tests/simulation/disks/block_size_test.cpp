@@ -67,7 +67,7 @@ void larger_blocks_are_kept_on_a_disk_with_smaller_ones(void**) {
 void a_diskless_primary_takes_any_disk(void**) {
     replaced it(512, 512);
     it.up_and_synced();
-    it.expect(it.run([&it](replica::on_outcome done) {
+    it.expect(it.await([&it](replica::on_outcome done) {
                     it.nodes[0]->machine().detach(0, false, std::move(done));
                 }).ok,
               "detached");

@@ -17,7 +17,7 @@ void drop_disk(fenced_pair& it, unsigned side) {
 void who_hears_that_the_disk_of_the_peer_is_good_asks_about_his_own(void**) {
     fenced_pair it;
     it.handler_exits(it.a, "fence-disk", 4);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().invalidate(0, std::move(done));
     });
     it.wait([&] { return it.disk_of(it.b) == disk::inconsistent; }, "B is the target");
@@ -357,7 +357,7 @@ void a_write_for_the_peer_alone_is_not_complete_once_the_own_disk_is_the_source(
     it.wait_quiet();
     it.nodes[it.b]->metadata_disk(0).faults.write_error_permille = 1000;
     it.net.faults.data_cut_from[it.b] = true;
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, false, std::move(done));
     });
     it.net.faults.data_cut_from[it.a] = true;
@@ -372,7 +372,7 @@ void a_write_for_the_peer_alone_is_not_complete_once_the_own_disk_is_the_source(
     it.wait([&] { return it.disk_of(it.a) == state::disk::up_to_date; }, "A is to be the source");
     it.net.faults.data_cut_from[it.a] = false;
     it.run_for(simulation::second);
-    assert_string_equal(it.missing_on(it.a, 0).c_str(), "");
+    assert_string_equal(missing_on(it, it.a, 0).c_str(), "");
 }
 
 // Inconsistent, it would be overwritten with the older disk of the Primary.
@@ -383,7 +383,7 @@ void a_secondary_that_is_suspended_keeps_the_only_good_disk(void**) {
     drop_disk(it, it.a);
     it.write(it.a, 0, 0, 8, true);
     it.wait_quiet();
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[it.b]->machine().suspend_io(std::move(done)); });
     it.break_writes(it.b);
     it.write(it.a, 0, 64, 8);
@@ -416,7 +416,7 @@ void a_frozen_write_that_only_the_lost_disk_has_begins_again(void**) {
     it.handler_exits(it.a, "fence-disk", 4);
     restart_b();
     it.wait_quiet();
-    it.expect(it.missing_on(it.b, 0).empty(), "B has what was acknowledged");
+    it.expect(missing_on(it, it.b, 0).empty(), "B has what was acknowledged");
 }
 
 // Without it the two would be alike after a crash of both, and either might be the source.
@@ -436,7 +436,7 @@ void a_refused_write_is_completed_under_a_new_generation(void**) {
 // Else it takes that disk for Inconsistent for good, and may not attach its own beside it.
 void a_source_that_loses_its_disk_remembers_that_the_target_has_finished(void**) {
     fenced_pair it(options::fencing::dont_care);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().invalidate(0, std::move(done));
     });
     it.wait([&] { return it.disk_of(it.a) == disk::inconsistent; }, "A is the target");

@@ -21,7 +21,7 @@ simulation::node_settings with_external_metadata() {
 }
 
 void detach(fenced_pair& it, unsigned side) {
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[side]->machine().detach(0, false, std::move(done));
     });
 }
@@ -145,7 +145,7 @@ void a_disk_that_is_outdated_while_it_is_compared_is_not_good(void**) {
     it.net.faults.cut_from[it.a] = true;
     it.nodes[it.b]->attach(0, [](const replica::outcome&) {});
     it.wait([&] { return it.disk_of(it.b) == disk::negotiating; }, "B waits for A's word");
-    const auto outdated = it.run(
+    const auto outdated = it.await(
         [&](replica::on_outcome done) { it.nodes[it.b]->machine().outdate(0, std::move(done)); });
     it.expect(outdated.ok && it.disk_of(it.b) == disk::negotiating, "and goes on waiting");
     it.lose_link();
@@ -253,7 +253,7 @@ void what_was_kept_for_the_peer_is_sent_when_the_data_are_back(void**) {
         if (by_hand) {
             it.resume_io();
         } else {
-            it.run([&](replica::on_outcome done) { it.nodes[it.a]->attach(0, std::move(done)); });
+            it.await([&](replica::on_outcome done) { it.nodes[it.a]->attach(0, std::move(done)); });
         }
         it.wait([&] { return it.quiet(); }, "all requests end", second);
         it.expect(it.flushes_failed == 0, "the flush has reached both");
@@ -266,11 +266,11 @@ void a_disk_that_is_back_without_the_peer_is_not_read(void**) {
     fenced_pair it(simulation::fencing_settings(simulation::stonith));
     it.handler_hangs(it.a, "fence-peer");
     it.handler_exits(it.a, "fence-disk", 4);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, false, std::move(done));
     });
     it.lose_link();
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->peer().disconnect(true, std::move(done));
     });
     it.expect(it.attach(it.a), "it is good again");
@@ -414,7 +414,7 @@ void nor_does_a_primary_take_its_old_disk_for_current(void**) {
     it.wait_quiet();
     it.nodes[it.a]->attach(0, [](const replica::outcome&) {});
     it.wait([&] { return it.disk_of(it.a) == disk::negotiating; }, "A's disk is to be compared");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().detach(0, true, std::move(done));
     });
     it.run_for(second);
@@ -527,7 +527,7 @@ void a_failed_write_waits_for_a_disk_that_is_attached_while_the_peer_connects(vo
 void the_peer_does_not_agree_to_the_detach_of_the_last_good_disk(void**) {
     fenced_pair it(options::fencing::dont_care);
     it.net.faults.cut_from[it.b] = true;
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().detach(0, true, std::move(done));
     });
     it.expect(it.attach(it.b), "B has its disk again, and waits to compare it");

@@ -61,7 +61,7 @@ void a_late_answer_settles_no_block_of_a_new_disk(void**) {
         it.net.faults.meta_cut_from[1] = true;
         it.write(0, 0, 8000, 8);
         it.run_for(100 * millisecond);
-        it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
+        it.await([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
         it.run_for(100 * millisecond);
         a.data_disk(0).replace();
         create_metadata(a.metadata_at(0));
@@ -82,7 +82,7 @@ void a_disk_that_has_become_the_source_is_not_behind_any_more(void**) {
     it.up_and_synced();
     simulation::node& b = *it.nodes[1];
     const auto drop_disk_of_b = [&] {
-        it.run([&](replica::on_outcome done) { b.machine().detach(0, true, std::move(done)); });
+        it.await([&](replica::on_outcome done) { b.machine().detach(0, true, std::move(done)); });
         b.data_disk(0).faults = {};
         it.run_for(second);
     };
@@ -90,9 +90,9 @@ void a_disk_that_has_become_the_source_is_not_behind_any_more(void**) {
     it.disconnect(1);
     it.run_for(second);
     b.data_disk(0).faults.dead = true;
-    it.run([&](replica::on_outcome done) { b.machine().outdate(0, std::move(done)); });
+    it.await([&](replica::on_outcome done) { b.machine().outdate(0, std::move(done)); });
     drop_disk_of_b();
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[0]->machine().invalidate(0, std::move(done)); });
     it.expect(it.attach(1), "B has its disk again");
     it.connect_both();
@@ -143,7 +143,7 @@ void nothing_is_read_from_a_disk_that_has_come_back_as_consistent(void**) {
     simulation::node& a = *it.nodes[0];
     it.run_for(second); // the end of the first sync is stored
     it.net.faults.cut = true;
-    it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
+    it.await([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
     it.run_for(60 * second);
     it.expect(it.attach(0) && it.state_of(0).disk == state::disk::consistent, "the disk is back");
     it.read(0, 0, 0, 8);

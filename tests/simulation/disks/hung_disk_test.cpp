@@ -72,7 +72,7 @@ void a_secondary_is_readable_after_a_hung_one_was_dropped(void**) {
     it.run_for(seconds(7));
     it.submit(1, 0, mesh_world::operation::read, 0, 8);
     it.calm_down();
-    assert_int_equal(it.nodes[1]->requests_open() + it.errors, 0);
+    assert_int_equal(it.nodes[1]->requests_open() + it.errors(), 0);
 }
 
 // No write has shown the hang, so the disk gets the whole of timeout x ko-count.

@@ -30,7 +30,7 @@ struct failing_pair : story {
         wait_quiet();
         flush(a, 0); // the peer's disk has it for certain, and what it misses is counted from here
         wait_quiet();
-        check_converged();
+        settle();
     }
 
     // What a data error makes of a disk by the policy.
@@ -50,7 +50,7 @@ struct failing_pair : story {
         assert_int_equal(writes_failed + reads_failed, 0);
         break_writes(side, false);
         break_reads(side, false);
-        run([&](replica::on_outcome done) {
+        await([&](replica::on_outcome done) {
             nodes[side]->machine().detach(0, false, std::move(done));
         });
         expect(attach(side), "attached again");
@@ -106,7 +106,7 @@ void a_write_error_of_the_secondary(void**) {
 void a_read_error_of_the_secondary(void**) {
     for (const auto policy : policies) {
         failing_pair it(policy);
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, false, std::move(done));
         });
         it.break_reads(it.b);
@@ -131,7 +131,7 @@ void a_metadata_error_detaches_whatever_the_policy(void**) {
             // A change of role is stored; so is the extent of a first write.
             it.write(it.a, 0, 8192, 8);
             if (side == it.b) {
-                it.run([&](replica::on_outcome done) {
+                it.await([&](replica::on_outcome done) {
                     it.nodes[it.b]->machine().outdate(0, std::move(done));
                 });
                 it.expect(it.secondary(it.a) && it.primary(it.b), "roles change");
@@ -242,7 +242,7 @@ void a_primary_that_is_target_syncs_the_block_that_it_could_not_write(void**) {
     settings.disk.on_io_error = options::on_io_error::pass_on;
     settings.external_metadata = true;
     story it(settings);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, false, std::move(done));
     });
     for (std::uint64_t first = 0; first < 8192; first += 128) {
@@ -390,7 +390,7 @@ void a_write_that_fails_as_a_resync_ends_leaves_no_disk_up_to_date_without_it(vo
     for (unsigned turn = 0; turn < 200; ++turn) {
         failing_pair it(on_io_error::pass_on, true);
         const unsigned target = turn % 2;
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[target]->machine().detach(0, false, std::move(done));
         });
         it.expect(it.attach(target), "attached again");
@@ -414,7 +414,7 @@ void a_resync_by_checksums_that_a_read_error_has_ended_holds_up_no_write(void**)
     auto settings = settings_with(on_io_error::detach);
     settings.net.csums_alg = "crc32c";
     story it(settings);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().invalidate(0, std::move(done));
     });
     auto& target = it.nodes[it.a]->data_disk(0);
@@ -435,7 +435,7 @@ void a_source_that_loses_its_disk_before_that_has_the_end_of_the_resync_attaches
     for (const bool is_primary : {true, false}) {
         story it(settings_with(on_io_error::detach));
         it.expect(is_primary || (it.secondary(it.a) && it.primary(it.b)), "roles are changed");
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.b]->machine().invalidate(0, std::move(done));
         });
         it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "the resync ends at B");
@@ -454,7 +454,7 @@ void a_source_that_loses_its_disk_before_that_has_the_end_of_the_resync_attaches
 // from when it has agreed.
 void what_a_target_says_while_it_detaches_takes_no_mark_away(void**) {
     story it(settings_with(on_io_error::detach, true));
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().invalidate(0, std::move(done));
     });
     auto& target = it.nodes[it.b]->data_disk(0);
@@ -519,7 +519,7 @@ void a_resync_whose_target_fails_a_block_ends_on_both_nodes(void**) {
     settings.external_metadata = true;
     story it(settings);
     it.break_writes(it.b);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().invalidate(0, std::move(done));
     });
     it.wait([&] { return it.nodes[it.b]->data_disk(0).errors() > 0; }, "a block fails");

@@ -90,21 +90,21 @@ void writes_in_flight_are_no_difference(void**) {
         for (const auto protocol : {options::protocol::a, options::protocol::c}) {
             given.distant_protocol = protocol;
             scrubbing it(given);
-            it.on_written = [&it](unsigned) {
+            it.on_acknowledged = [&it](unsigned, const client_request&) {
                 it.events.after(1'000'000, [&it] {
                     it.submit(0, 0, mesh_world::operation::write, it.random.below(1500), 9);
                 });
             };
             for (unsigned depth = 0; depth < 4; ++depth) {
-                it.on_written(0);
+                it.on_acknowledged(0, {});
             }
             for (unsigned turn = 0; turn < 20; ++turn) {
                 assert_done(it.scrub(0));
                 assert_int_equal(it.found.differing + it.found.repaired.size(), 0);
             }
-            it.on_written = nullptr;
+            it.on_acknowledged = nullptr;
             it.all_equal();
-            assert_true(it.completed > 20);
+            assert_true(it.completed() > 20);
         }
     }
 }

@@ -116,7 +116,7 @@ void who_is_outdated_is_outdated_also_after_a_restart(void**) {
         nine_story it;
         it.up_and_synced();
         if (primary == b) {
-            it.run([&](replica::on_outcome done) {
+            it.await([&](replica::on_outcome done) {
                 it.nodes[a]->machine().secondary(std::move(done));
             });
             it.check(it.primary(b), "B is promoted");
@@ -126,7 +126,7 @@ void who_is_outdated_is_outdated_also_after_a_restart(void**) {
             options.fencing = options::fencing::resource_only;
             it.check(each->machine().change_disk_options(0, options).ok, "fencing");
         }
-        const auto left = it.run([&](replica::on_outcome done) {
+        const auto left = it.await([&](replica::on_outcome done) {
             it.nodes[primary]->peer().disconnect(false, std::move(done));
         });
         const unsigned other = 1 - primary;
@@ -152,9 +152,9 @@ void what_nobody_asked_for_is_ignored(void**) {
 void a_disk_that_is_attached_while_connected_is_compared(void**) {
     nine_story it;
     it.up_and_synced();
-    it.run([&](replica::on_outcome done) { it.nodes[a]->machine().secondary(std::move(done)); });
+    it.await([&](replica::on_outcome done) { it.nodes[a]->machine().secondary(std::move(done)); });
     it.silent_after_attach = true;
-    const auto detached = it.run([&](replica::on_outcome done) {
+    const auto detached = it.await([&](replica::on_outcome done) {
         it.nodes[a]->machine().detach(0, false, std::move(done));
     });
     it.check(detached.ok && it.attach(a), "detached and attached");
@@ -165,15 +165,15 @@ void a_disk_that_is_attached_while_connected_is_compared(void**) {
 void a_disk_that_waits_for_the_peer_does_not_hold_up_a_disconnect(void**) {
     nine_story it;
     it.up_and_synced();
-    it.run([&](replica::on_outcome done) { it.nodes[a]->machine().secondary(std::move(done)); });
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) { it.nodes[a]->machine().secondary(std::move(done)); });
+    it.await([&](replica::on_outcome done) {
         it.nodes[a]->machine().detach(0, false, std::move(done));
     });
     it.check(it.primary(b), "B writes on alone");
     it.write_one(b, 0);
     it.silent_after_attach = true;
     it.check(it.attach(a), "attached");
-    const auto left = it.run(
+    const auto left = it.await(
         [&](replica::on_outcome done) { it.nodes[a]->peer().disconnect(false, std::move(done)); });
     it.check(left.ok, "disconnected");
 }
@@ -182,7 +182,7 @@ void a_disk_that_waits_for_the_peer_does_not_hold_up_a_disconnect(void**) {
 void a_primary_attaches_no_disk_that_is_not_compared(void**) {
     nine_story it;
     it.up_and_synced();
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[a]->machine().detach(0, false, std::move(done));
     });
     it.silent_after_attach = true;

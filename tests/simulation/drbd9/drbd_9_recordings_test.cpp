@@ -4,7 +4,7 @@
 
 #include "kernel/wire/payloads.hpp"
 #include "recorded_peer.hpp"
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 
 // Last: it makes a macro of the name fail.
 #include "unit/cmocka.hpp"
@@ -51,10 +51,10 @@ node_settings as_recorded() {
     return settings;
 }
 
-struct replay : world {
+struct replay : pair_world {
     // current_uuid 0: a new disk.
     replay(const recording& said, std::uint32_t speaker, std::uint64_t current_uuid = 0)
-        : world(1, as_recorded()), peer(events, random, said, speaker) {
+        : pair_world(1, as_recorded()), peer(events, random, said, speaker) {
         nodes[0] = std::make_unique<node>(events, random, peer, 0, as_recorded());
         nodes[0]->on_log = [this](unsigned, std::string_view text) { print(0, text); };
         verbose = std::getenv("SIMULATION_VERBOSE") != nullptr;
@@ -76,7 +76,7 @@ struct replay : world {
     state::volume_state now() const { return nodes[0]->state(0); }
     void check(bool condition, const char* what) const {
         if (!condition || !failure().empty()) {
-            print_message("not so: %s %s\n%s\n", what, failure().c_str(), describe(0).c_str());
+            print_message("not so: %s %s\n%s\n", what, failure().c_str(), describe().c_str());
             fail_msg("see above");
         }
     }
@@ -157,13 +157,13 @@ void a_disk_that_drbd_9_says_nothing_of_does_not_wait_for_ever(void**) {
     said.insert(said.end(), other.end() - 2, other.end());
     replay it(said, karl);
     it.go_on();
-    it.check(it.run([&](replica::on_outcome done) {
+    it.check(it.await([&](replica::on_outcome done) {
                    it.nodes[0]->machine().new_current_uuid(0, true, std::move(done));
                }).ok,
              "no first sync");
     it.go_on();
     it.check(it.now().peer_role == role::primary, "the peer is promoted");
-    it.check(it.run([&](replica::on_outcome done) {
+    it.check(it.await([&](replica::on_outcome done) {
                    it.nodes[0]->machine().detach(0, false, std::move(done));
                }).ok,
              "detached");

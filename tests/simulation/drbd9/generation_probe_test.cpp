@@ -46,7 +46,7 @@ void beside_the_in_kernel_drbd_a_flush_waits_for_the_generation_of_the_peer(void
 
 void beside_the_in_kernel_drbd_a_flush_waits_until_the_source_has_stored_the_end(void**) {
     beside_kernel it(protocol::a);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().invalidate(0, std::move(done));
     });
     it.wait([&] { return it.disk_of(it.a) == disk::inconsistent; }, "A is synced");

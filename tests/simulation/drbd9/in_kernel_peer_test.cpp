@@ -12,7 +12,7 @@ using simulation::story;
 struct freezing_pair : story {
     explicit freezing_pair(options::protocol protocol) : story(settings(protocol)) {
         net.dialect.marked = false;
-        run([&](replica::on_outcome done) {
+        await([&](replica::on_outcome done) {
             nodes[a]->machine().detach(1, false, std::move(done));
         });
         run_for(second);

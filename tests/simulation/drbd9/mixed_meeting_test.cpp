@@ -179,7 +179,7 @@ void two_sync_targets_that_reconnect_at_once_cause_no_error(void**) {
     }
     it.calm_down();
     it.all_equal();
-    assert_int_equal(it.errors, 0);
+    assert_int_equal(it.errors(), 0);
 }
 
 } // namespace

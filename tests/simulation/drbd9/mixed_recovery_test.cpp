@@ -47,7 +47,7 @@ void a_new_primary_outdates_a_distant_disk_before_its_first_write(void**) {
     assert_done(it.promote(0));
     it.submit(0, 0, mesh_world::operation::write, 0, 8, true);
     assert_true(it.run_until([&] { return it.nodes[0]->requests_open() == 0; }, seconds(5)));
-    assert_int_equal(it.errors, 0);
+    assert_int_equal(it.errors(), 0);
     assert_int_equal(it.disk_of(1), state::disk::outdated);
 }
 
@@ -95,7 +95,7 @@ void a_host_between_two_survivors_makes_them_equal(void**) {
         for (const unsigned id : {middle, ahead, behind}) {
             assert_int_equal(it.disk_of(id), state::disk::up_to_date);
         }
-        it.compare_good_disks();
+        compare_good_disks(it);
         assert_string_equal(it.failure().c_str(), "");
     }
 }

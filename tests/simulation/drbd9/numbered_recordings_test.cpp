@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "recorded_peer.hpp"
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 #include "support/payload_types.hpp"
 
 // Last: it makes a macro of the name fail.
@@ -35,9 +35,9 @@ node_settings as_recorded() {
     return settings;
 }
 
-struct replay : world {
+struct replay : pair_world {
     replay(const recording& recorded, std::uint32_t own_id, std::uint64_t sectors)
-        : world(1, as_recorded()), said(recorded), peer(events, random, said, drbd_node) {
+        : pair_world(1, as_recorded()), said(recorded), peer(events, random, said, drbd_node) {
         nodes[0] = std::make_unique<node>(events, random, peer, 0, as_recorded());
         nodes[0]->on_log = [this](unsigned, std::string_view text) {
             log += std::string(text) + "\n";
@@ -139,8 +139,9 @@ void a_secondary_whose_activity_log_is_full_gets_its_peer_acks(void**) {
         it.run_until([&] { return it.nodes[0]->state(0).connection == connection::connected; }),
         "connected");
     it.run_for(second);
-    it.check(it.run([&](auto done) { it.nodes[0]->machine().new_current_uuid(0, true, done); }).ok,
-             "the first sync is skipped");
+    it.check(
+        it.await([&](auto done) { it.nodes[0]->machine().new_current_uuid(0, true, done); }).ok,
+        "the first sync is skipped");
     it.check(it.primary(0), "promoted");
     for (const auto& each : all_of<wire::data_header>(it.said, command::data, lockstep_node)) {
         it.write(0, 0, each.sector, 1);

@@ -7,7 +7,7 @@
 
 #include "kernel/wire/payloads.hpp"
 #include "recorded_peer.hpp"
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 
 // Last: it makes a macro of the name fail.
 #include "unit/cmocka.hpp"
@@ -66,7 +66,7 @@ std::string meeting(const release& with, std::optional<std::uint32_t> own_id) {
 
     node_settings settings;
     settings.node_id = own_id;
-    world it(1, settings);
+    pair_world it(1, settings);
     recorded_peer peer(it.events, it.random, {ours, offer, ours, offer}, 1);
     std::string log;
     it.nodes[0] = std::make_unique<node>(it.events, it.random, peer, 0, settings);

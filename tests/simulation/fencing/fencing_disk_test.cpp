@@ -118,7 +118,7 @@ void an_answer_about_a_disk_does_not_count_for_a_lost_link(void**) {
 void a_detached_peer_is_asked_about_like_a_failed_one(void**) {
     fenced_pair it;
     it.handler_exits(it.a, "fence-peer", 4);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().detach(0, false, std::move(done));
     });
     it.wait_called(it.a, "fence-disk");
@@ -136,7 +136,7 @@ void a_peer_that_comes_back_without_its_disk_is_asked_about(void**) {
     it.handler_hangs(it.a, "fence-peer");
     it.lose_link();
     it.write_frozen();
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().detach(0, true, std::move(done));
     });
     it.net.faults.cut = false;
@@ -158,7 +158,7 @@ void an_answer_at_the_end_of_the_resync_leaves_both_in_one_generation(void**) {
     it.handler_hangs(it.a, "fence-disk");
     it.write(it.a, 0, 0, 8); // sent, and not acknowledged when the link is lost
     it.lose_link();
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().detach(0, true, std::move(done));
     });
     it.net.faults.cut = false;
@@ -224,7 +224,7 @@ void our_own_failed_disk_is_asked_about_and_the_peers_goes_on(void**) {
         assert_int_equal(it.peer_disk_of(it.a), disk::up_to_date);
         assert_int_equal(it.disk_of(it.b), disk::up_to_date);
         it.break_writes(it.a, false);
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, false, std::move(done));
         });
         it.expect(it.attach(it.a), "attached again");
@@ -252,7 +252,7 @@ void what_only_the_peer_has_is_not_acknowledged_when_the_link_is_lost_too(void**
 void a_primary_without_a_disk_asks_again_when_the_link_is_back(void**) {
     fenced_pair it;
     it.handler_hangs(it.a, "fence-peer");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, true, std::move(done));
     });
     it.wait_called(it.a, "fence-disk");
@@ -387,7 +387,7 @@ void what_one_volume_knows_of_the_peer_does_not_thaw_the_other(void**) {
     settings.volumes = 2;
     fenced_pair it(settings);
     const auto detach_second = [&it](unsigned side) {
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[side]->machine().detach(1, true, std::move(done));
         });
     };

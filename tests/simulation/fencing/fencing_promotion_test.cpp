@@ -75,7 +75,7 @@ void a_disk_that_is_exchanged_during_the_promotion_does_not_count(void**) {
     it.nodes[it.b]->machine().primary(
         false, [&](const replica::outcome& result) { promoted = result.ok; });
     it.wait([&] { return it.peer_disk_of(it.b) == disk::outdated; }, "the peer is fenced");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().detach(0, false, std::move(done));
     });
     create_metadata(it.nodes[it.b]->metadata_at(0));
@@ -106,7 +106,7 @@ void who_attached_beside_a_diskless_peer_may_be_behind(void**) {
     fenced_pair it;
     it.expect(it.secondary(it.a), "nobody is Primary");
     for (const unsigned side : {it.a, it.b}) {
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[side]->machine().detach(0, false, std::move(done));
         });
     }
@@ -335,7 +335,8 @@ struct pair_with_outdated_peer : fenced_pair {
         expect(secondary(a), "A is demoted");
         lose_link();
         run_for(30 * second);
-        run([this](replica::on_outcome done) { nodes[b]->machine().outdate(0, std::move(done)); });
+        await(
+            [this](replica::on_outcome done) { nodes[b]->machine().outdate(0, std::move(done)); });
         nodes[a]->peer().outdate_peer();
         run_for(second);
     }
@@ -367,7 +368,7 @@ void who_crashes_as_its_outdated_peer_catches_up_asks_before_a_promotion(void**)
 
 void also_if_they_compare_because_its_disk_is_attached(void**) {
     pair_with_outdated_peer it;
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, false, std::move(done));
     });
     it.net.faults.cut = false;
@@ -403,7 +404,7 @@ void so_does_who_has_not_heard_the_answer_of_that_peer(void**) {
 void nobody_is_promoted_on_a_disk_that_his_own_had_gone_on_from(void**) {
     fenced_pair it;
     const auto detach = [&](unsigned side) {
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[side]->machine().detach(0, false, std::move(done));
         });
     };

@@ -26,7 +26,7 @@ struct slow_pair : fenced_pair {
     slow_pair() : fenced_pair(slowly()) {}
 
     void resync_begins() {
-        run([this](replica::on_outcome done) {
+        await([this](replica::on_outcome done) {
             nodes[b]->machine().invalidate(0, std::move(done));
         });
         wait([this] { return volume(a).at[only_peer].state.connection == connection::sync_source; },
@@ -134,7 +134,7 @@ void a_target_that_is_demoted_as_its_resync_ends_is_known_as_secondary(void**) {
     for (simulation::instant after = 0; after < 3'000'000; after += 100'000) {
         fenced_pair it;
         it.handler_exits(it.a, "fence-peer", 4);
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, false, std::move(done));
         });
         it.write(it.a, 0, 0, 512);
@@ -155,7 +155,7 @@ void a_source_that_crashes_at_the_end_is_no_split_brain(void**) {
     fenced_pair it;
     it.handler_exits(it.b, "fence-peer", 4);
     it.expect(it.secondary(it.a), "nobody is Primary");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().invalidate(0, std::move(done));
     });
     it.wait([&] { return it.disk_of(it.b) == disk::inconsistent; }, "it is resynced");
@@ -247,7 +247,7 @@ void a_primary_that_meets_newer_data_says_that_it_is_superseded(void**) {
 void a_source_whose_disk_hangs_in_the_resync_does_not_come_back_as_the_only_good_one(void**) {
     fenced_pair it;
     it.handler_exits(it.a, "fence-disk", 4);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().invalidate(0, std::move(done));
     });
     it.wait([&] { return it.disk_of(it.b) == disk::up_to_date; }, "the resync ends at B");
@@ -327,7 +327,7 @@ void a_primary_that_has_not_heard_the_end_of_its_resync_does_not_go_on_unasked(v
         fenced_pair it;
         it.handler_hangs(it.a, "fence-peer");
         it.handler_exits(it.a, "fence-disk", 4);
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.b]->machine().invalidate(0, std::move(done));
         });
         it.wait([&] { return it.disk_of(it.b) == disk::inconsistent; }, "the resync begins");
@@ -352,7 +352,7 @@ void a_frozen_write_is_told_of_behind_the_bitmap(void**) {
     fenced_pair it(settings);
     it.handler_exits(it.a, "fence-disk", 4);
     it.handler_hangs(it.a, "fence-peer");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().invalidate(0, std::move(done));
     });
     it.wait(
@@ -370,7 +370,7 @@ void a_frozen_write_is_told_of_behind_the_bitmap(void**) {
     it.wait([&] { return !it.frozen(); }, "it thaws");
     it.net.faults = {};
     it.wait([&] { return it.disk_of(it.b) == state::disk::up_to_date; }, "B has all");
-    it.expect(it.quiet() && it.missing_on(it.b, 0).empty(), "also the write that was frozen");
+    it.expect(it.quiet() && missing_on(it, it.b, 0).empty(), "also the write that was frozen");
     it.converge();
 }
 
@@ -387,7 +387,7 @@ void a_source_that_loses_its_disk_in_the_handshake_knows_nothing_of_the_peers(vo
     const auto connection_of_a = [&] { return it.volume(it.a).at[only_peer].state.connection; };
     it.wait([&] { return connection_of_a() == state::connection::wf_bitmap_s; }, "A is the source");
     it.net.faults.cut = true;
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, true, std::move(done));
     });
     it.lose_link();

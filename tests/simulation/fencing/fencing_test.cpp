@@ -79,7 +79,7 @@ void by_force_it_is_demoted_with_errors(void**) {
     it.lose_link();
     it.write_frozen();
     it.expect(!it.secondary(it.a), "the device is in use");
-    const auto demoted = it.run([&](replica::on_outcome done) {
+    const auto demoted = it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().secondary_with_errors(std::move(done));
     });
     it.expect(demoted.ok && it.quiet(), "demoted, and nobody waits");
@@ -94,10 +94,10 @@ void by_force_it_is_demoted_with_errors(void**) {
 // Somebody has suspended its I/O, and is not asked either.
 void so_it_is_while_suspended_by_hand(void**) {
     fenced_pair it;
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[it.a]->machine().suspend_io(std::move(done)); });
     it.write(it.a, 0, 0, 8);
-    const auto demoted = it.run([&](replica::on_outcome done) {
+    const auto demoted = it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().secondary_with_errors(std::move(done));
     });
     it.expect(demoted.ok && it.quiet(), "demoted, and nobody waits");
@@ -284,7 +284,7 @@ void a_forced_demotion_ends_what_is_frozen_after_it_began(void**) {
     it.handler_hangs(it.a, "fence-peer");
     it.net.faults.cut = true;
     it.write(it.a, 0, 0, 8);
-    const auto demoted = it.run([&](replica::on_outcome done) {
+    const auto demoted = it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().secondary_with_errors(std::move(done));
         it.net.break_connection();
     });

@@ -186,7 +186,7 @@ void verify_that_finds_something_says_so(void**) {
             other[0] = std::byte{1};
             it.nodes[it.b]->data_disk(0).write_now(80 * 512, other);
         }
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->peer().verify(0, 0, ~std::uint64_t{0}, std::move(done));
         });
         it.wait([&] { return it.connection_of(it.a) == connection::connected; }, "verified");
@@ -205,7 +205,7 @@ struct superseded_pair : handled_pair {
         : handled_pair(settings_with(policy, conflict)) {
         if (policy == options::fencing::dont_care) {
             // A freezes by hand, so that it makes no generation of its own.
-            run([this](replica::on_outcome done) {
+            await([this](replica::on_outcome done) {
                 nodes[a]->machine().suspend_io(std::move(done));
             });
         }

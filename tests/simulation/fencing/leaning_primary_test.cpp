@@ -123,7 +123,7 @@ void what_the_link_lost_while_frozen_is_resynced(void**) {
     auto settings = settings_with(protocol::a, options::on_io_error::detach);
     settings.volumes = 2;
     story it(settings);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, false, std::move(done));
     });
     it.net.faults.cut_from[it.a] = true;
@@ -153,7 +153,7 @@ void a_flush_ends_when_nothing_is_left(void**) {
     it.run_for(10 * millisecond);
     it.net.break_connection();
     it.wait([&] { return it.frozen(); }, "frozen");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, true, std::move(done));
     });
     it.disconnect(it.a);
@@ -171,7 +171,7 @@ void what_only_a_lost_disk_had_is_not_acknowledged(void**) {
     it.run_for(100 * millisecond);
     it.flush(it.a, 0);
     it.run_for(100 * millisecond);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, true, std::move(done));
     });
     it.expect(!it.quiet(), "the peer has not answered");
@@ -195,7 +195,7 @@ void a_refused_write_ends_when_the_peer_has_its_disk_again(void**) {
     it.nodes[it.b]->data_disk(0).faults.hung = true;
     it.write(it.a, 0, 0, 64);
     it.run_for(100 * millisecond);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().detach(0, true, std::move(done));
     });
     it.run_for(100 * millisecond);
@@ -210,14 +210,15 @@ void a_refused_write_ends_when_the_peer_has_its_disk_again(void**) {
 // Frozen by hand, one loses its disk and then the other: who has what is clear all the same.
 void a_disk_that_is_lost_while_frozen_makes_no_split_brain(void**) {
     leaning_primary it;
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[it.a]->machine().suspend_io(std::move(done)); });
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().detach(0, false, std::move(done));
     });
     it.expect(it.attach(it.b), "attached again");
     it.run_for(second);
-    it.run([&](replica::on_outcome done) { it.nodes[it.a]->machine().resume_io(std::move(done)); });
+    it.await(
+        [&](replica::on_outcome done) { it.nodes[it.a]->machine().resume_io(std::move(done)); });
     it.run_for(second);
     it.lose_disk();
     it.expect(it.attach(it.a), "attached again");
@@ -227,7 +228,7 @@ void a_disk_that_is_lost_while_frozen_makes_no_split_brain(void**) {
 // suspend-io there is about that node's users.
 void a_suspended_secondary_makes_a_generation_for_its_primary(void**) {
     leaning_primary it;
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[it.b]->machine().suspend_io(std::move(done)); });
     it.lose_disk();
     it.write(it.a, 0, 0, 64);
@@ -237,7 +238,8 @@ void a_suspended_secondary_makes_a_generation_for_its_primary(void**) {
     it.expect(it.attach(it.a), "A is back");
     it.connect_both();
     it.converge();
-    it.run([&](replica::on_outcome done) { it.nodes[it.b]->machine().resume_io(std::move(done)); });
+    it.await(
+        [&](replica::on_outcome done) { it.nodes[it.b]->machine().resume_io(std::move(done)); });
 }
 
 // Before B's metadata say that it has what A lacks, it has none of it.
@@ -249,7 +251,7 @@ void what_a_diskless_primary_writes_waits_for_the_metadata(void**) {
         for (instant drawn = 0; drawn < at; drawn += millisecond / 2) {
             it.random.next(); // other latencies
         }
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, true, std::move(done));
         });
         it.write(it.a, 0, 0, 64);
@@ -274,7 +276,7 @@ struct promoted_without_disk : leaning_primary {
         disconnect(b);
         write(a, 0, 0, 64);
         wait_quiet();
-        run([&](replica::on_outcome done) {
+        await([&](replica::on_outcome done) {
             nodes[b]->machine().detach(0, false, std::move(done));
         });
         connect_both();
@@ -353,7 +355,7 @@ void a_refused_peer_makes_no_generation(void**) {
     it.disconnect(it.b);
     it.write(it.a, 0, 0, 64);
     it.wait_quiet();
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, true, std::move(done));
     });
     it.connect_both();
@@ -372,7 +374,7 @@ void a_verify_does_not_make_a_disk_good(void**) {
         it.write(it.a, 0, 0, 64);
         it.wait_quiet();
         it.break_writes(it.a, false);
-        const auto ended = it.run([&](replica::on_outcome done) {
+        const auto ended = it.await([&](replica::on_outcome done) {
             it.nodes[side]->peer().verify(0, 0, 1024, std::move(done));
         });
         it.expect(!ended.ok, "refused");
@@ -390,7 +392,7 @@ void a_block_is_read_from_the_peer_until_our_disk_has_it_as_well(void**) {
     it.lose_disk();
     it.write(it.a, 0, 0, 8);
     it.wait_quiet();
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[it.b]->peer().pause_sync(0, std::move(done)); });
     it.expect(it.attach(it.a), "A has its disk again");
     it.wait(
@@ -408,7 +410,7 @@ void a_block_is_read_from_the_peer_until_our_disk_has_it_as_well(void**) {
     assert_int_equal(it.nodes[it.a]->requests_open(), 1); // the write
     it.nodes[it.a]->data_disk(0).unhang();
     it.wait_quiet();
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[it.b]->peer().resume_sync(0, std::move(done)); });
     it.converge();
 }
@@ -461,7 +463,7 @@ void a_volume_does_not_wait_for_a_generation_when_another_one_has_given_the_peer
     settings.volumes = 3;
     settings.resource.on_no_data_accessible = options::on_no_data::suspend_io;
     story it(settings);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[story::a]->machine().detach(1, false, std::move(done));
     });
     it.net.faults.cut = true;

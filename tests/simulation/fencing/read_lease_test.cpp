@@ -35,7 +35,7 @@ struct leased_pair : fenced_pair {
         return run_until([this] { return quiet(); }, limit);
     }
     void b_drops_the_link() {
-        run([this](replica::on_outcome done) {
+        await([this](replica::on_outcome done) {
             nodes[b]->peer().disconnect(true, std::move(done));
         });
     }
@@ -176,7 +176,7 @@ void who_was_not_asked_for_long_does_not_wait(void**) {
 void without_a_disk_the_answers_are_the_peers(void**) {
     leased_pair it;
     it.handler_exits(it.a, "fence-disk", 4);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, false, std::move(done));
     });
     it.wait([&] { return !it.frozen(); }, "it goes on with the peer's disk");
@@ -291,7 +291,7 @@ void a_disk_that_comes_back_to_a_replaced_primary_is_not_read(void**) {
     leased_pair it;
     it.handler_exits(it.a, "fence-disk", 1);
     it.net.faults.cut = true;
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, true, std::move(done));
     });
     it.wait([&] { return it.volume(it.a).at[only_peer].state.connection < connection::connected; },

@@ -63,7 +63,7 @@ void what_was_frozen_stays_so_until_the_handler_has_answered(void**) {
 
 void what_was_suspended_by_hand_stays_so(void**) {
     fenced_pair it(options::fencing::dont_care);
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[it.a]->machine().suspend_io(std::move(done)); });
     it.write(it.a, 0, 0, 8);
     replace_engine(it);
@@ -93,7 +93,7 @@ void the_data_of_a_peer_that_took_over_meanwhile_does_not_come_under_its_users(v
 
 void a_primary_without_its_disk_is_not_replaced(void**) {
     fenced_pair it(options::fencing::dont_care);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, false, std::move(done));
     });
     it.expect(it.nodes[it.a]->machine().recovery_obstacle() == "a local disk is not UpToDate",
@@ -128,7 +128,7 @@ void a_disk_that_is_lost_as_the_two_compare_does_not_come_back_as_the_newer_one(
         replace_engine(it);
         it.wait([&] { return a.state().connection >= state::connection::wf_report_params; },
                 "they meet");
-        it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
+        it.await([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
         it.run_for(second);
         it.write(it.a, 0, 0, 8, true);
         it.run_for(second);

@@ -115,7 +115,7 @@ void writes_wait_between_suspend_io_and_resume_io(void**) {
     assert_true(it.write(0) == fate::waits);
     assert_done(it.await([&](const auto& done) { it.engine(0).resume_io(done); }));
     it.all_equal();
-    assert_int_equal(it.completed, 1);
+    assert_int_equal(it.completed(), 1);
 }
 
 void a_primary_whose_device_is_open_or_frozen_stays_one(void**) {
@@ -132,7 +132,7 @@ void a_primary_whose_device_is_open_or_frozen_stays_one(void**) {
     assert_true(secondary(0).remedy.find("secondary --force") != std::string::npos);
     it.cut_off(0, false);
     it.all_equal();
-    assert_int_equal(it.completed, 1);
+    assert_int_equal(it.completed(), 1);
 }
 
 void of_two_candidates_the_lower_node_id_wins_at_once(void**) {

@@ -71,7 +71,7 @@ void a_primary_without_data_calls_its_handler_and_waits_until_resume_io(void**) 
         assert_int_equal(it.called(0, "pri-on-incon-degr"), times);
         assert_done(it.await([&](const auto& done) { it.engine(0).resume_io(done); }));
         it.calm_down();
-        assert_int_equal(it.errors, times);
+        assert_int_equal(it.errors(), times);
         it.cut_off(0, false);
         it.calm_down();
         assert_true(it.write(0) == fate::done);

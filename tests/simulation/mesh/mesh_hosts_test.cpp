@@ -258,7 +258,7 @@ void a_primary_without_a_disk_does_not_go_on_with_disks_that_have_lost_their_cac
         assert_done(it.promote(2));
         it.calm_down();
         it.submit(2, 0, mesh_world::operation::write, 0, 8);
-        assert_true(it.run_until([&] { return it.completed == 1; }, replica::seconds(1)));
+        assert_true(it.run_until([&] { return it.completed() == 1; }, replica::seconds(1)));
         if (is_flushed) {
             it.submit(2, 0, mesh_world::operation::flush, 0, 0);
             it.calm_down();

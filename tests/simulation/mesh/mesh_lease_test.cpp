@@ -81,7 +81,7 @@ void one_silent_peer_does_not_delay_reads(void**) {
     it.cut_off(2, true);
     read_for(it, 0, replica::seconds(2));
     assert_int_equal(it.link(0, 2), state::connection::connected);
-    assert_in_range(it.completed, 398, 400);
+    assert_in_range(it.completed(), 398, 400);
 }
 
 } // namespace

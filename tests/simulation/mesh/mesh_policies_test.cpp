@@ -95,7 +95,7 @@ bool writes_past_stalled_peer(mesh_story& it) {
             return false;
         }
     }
-    return it.errors == 0;
+    return it.errors() == 0;
 }
 
 void a_primary_pulls_ahead_of_a_congested_peer_and_resyncs_it(void**) {

@@ -25,7 +25,7 @@ void serves(mesh_story& it, unsigned id) {
     load(it, id);
     it.calm_down();
     assert_int_equal(it.nodes[id]->requests_open(), 0);
-    assert_int_equal(it.errors, 0);
+    assert_int_equal(it.errors(), 0);
 }
 
 // Node 2 is promoted beside node 0, both write, and node 0 is demoted. False: that has ended before

@@ -99,7 +99,7 @@ void an_outdated_primary_stands_alone_until_it_is_demoted(void**) {
     assert_true(it.nodes[0]->state().connection == state::connection::standalone);
     assert_int_equal(it.nodes[0]->requests_open(), 1);
     it.demote(0);
-    assert_int_equal(it.errors, 1);
+    assert_int_equal(it.errors(), 1);
     it.adjust(0);
     it.all_equal();
 }
@@ -111,7 +111,7 @@ void force_secondary_demotes_an_outdated_primary(void**) {
     mesh_story it(given);
     replace_while_frozen(it);
     assert_false(it.is_primary(0));
-    assert_int_equal(it.errors, 1);
+    assert_int_equal(it.errors(), 1);
     it.all_equal();
 }
 

@@ -150,7 +150,7 @@ void all_return(mesh_story& it, unsigned count = 0) {
     assert_done(it.promote(0));
     assert_true(it.write(0, 40) == fate::done);
     it.all_equal();
-    assert_int_equal(it.errors, 0);
+    assert_int_equal(it.errors(), 0);
 }
 
 // Up to `turns` hosts are adjusted before a node may die.

@@ -197,7 +197,9 @@ void no_write_completes_while_a_disk_that_misses_it_is_up_to_date(void**) {
     assert_true(
         it.run_until([&] { return it.nodes[0]->device_size(0) != before; }, replica::seconds(5)));
     std::optional<state::disk> shown;
-    it.on_written = [&](unsigned) { shown = it.peer(0, 2).state_of(0).peer_disk; };
+    it.on_acknowledged = [&](unsigned, const client_request&) {
+        shown = it.peer(0, 2).state_of(0).peer_disk;
+    };
     assert_true(it.write(0) == fate::done);
     assert_true(shown && *shown <= state::disk::outdated);
     it.calm_down();

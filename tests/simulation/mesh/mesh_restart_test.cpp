@@ -16,7 +16,7 @@ void a_restart_fails_no_request_and_calls_no_handler(void**) {
         assert_true(it.replace_engine(0));
         assert_true(it.nodes[0]->status().volumes[0].has_quorum);
         assert_true(it.write(0) == fate::done);
-        assert_int_equal(it.errors + it.called(0, "fence-peer") + it.called(0, "quorum-lost"), 0);
+        assert_int_equal(it.errors() + it.called(0, "fence-peer") + it.called(0, "quorum-lost"), 0);
         it.all_equal();
     }
 }
@@ -41,7 +41,7 @@ void a_new_engine_waits_for_connections_that_take_a_long_ping_timeout(void**) {
     it.events.after(replica::seconds(10), [&it] { it.cut_off(0, false); });
     assert_true(it.write(0) == fate::waits);
     it.run_for(replica::seconds(20));
-    assert_int_equal(it.errors + it.called(0, "quorum-lost") + it.nodes[0]->requests_open(), 0);
+    assert_int_equal(it.errors() + it.called(0, "quorum-lost") + it.nodes[0]->requests_open(), 0);
 }
 
 void a_new_engine_serves_nothing_after_another_node_was_promoted(void**) {

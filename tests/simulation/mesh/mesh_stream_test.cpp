@@ -31,7 +31,7 @@ void a_secondary_marks_an_open_write_before_its_log_forgets_it(void**) {
         it.submit(0, 0, mesh_world::operation::write, at * extent, 8, true);
         it.run_for(replica::milliseconds(50));
     }
-    assert_int_equal(it.completed, extents);
+    assert_int_equal(it.completed(), extents);
     assert_int_equal(it.marked_kib(1, 2), 3 * 4);
     it.nodes[1]->crash(false);
     it.kill(0);
@@ -58,7 +58,7 @@ void a_secondary_whose_peer_acks_are_held_up_takes_any_number_of_writes(void**) 
         }
         it.between(0, 1).faults = {};
         it.calm_down();
-        assert_int_equal(it.completed, writes);
+        assert_int_equal(it.completed(), writes);
         assert_int_equal(it.nodes[0]->status().volumes[0].written_kib, writes / 2);
         it.demote(0);
         it.calm_down();
@@ -119,11 +119,11 @@ void writes_that_wait_for_the_log_hold_up_no_resync(void**) {
         it.nodes[1]->data_disk(0).faults.hung = true;
         write_to_each_extent();
         it.kill(1);
-        assert_int_equal(it.completed, extents);
+        assert_int_equal(it.completed(), extents);
         it.adjust(2);
         it.calm_down();
         it.all_equal();
-        assert_int_equal(it.completed, 2 * extents);
+        assert_int_equal(it.completed(), 2 * extents);
     }
 }
 
@@ -132,7 +132,7 @@ void a_write_that_was_refused_stays_marked_though_the_disk_still_seems_good(void
     it.between(0, 2).faults.data_cut_from[1] = true;
     it.nodes[2]->data_disk(0).faults.dead = true;
     it.submit(0, 0, mesh_world::operation::write, 0, 8, true);
-    assert_true(it.run_until([&] { return it.completed == 1; }, replica::seconds(1)));
+    assert_true(it.run_until([&] { return it.completed() == 1; }, replica::seconds(1)));
     assert_int_equal(it.peer(0, 2).state_of(0).peer_disk,
                      every_mesh_is_mixed ? state::disk::up_to_date : state::disk::consistent);
     assert_int_equal(it.marked_kib(0, 2), 4);

@@ -22,15 +22,11 @@ history::history(const run_options& given)
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
         world_.models[number].zeroes_before(at(0).data_sectors(number));
     }
-    world_.on_failed = std::bind_front(&error_judge::request_failed, &errors_);
     if (settings_.freezes()) {
         world_.on_event = [this] { check_not_alone_unfenced(); };
     }
     for (auto& each : world_.nodes) {
-        each->on_changed = [this] {
-            seen_.look();
-            errors_.look();
-        };
+        each->on_changed = [this] { seen_.look(); };
         each->helper_answers["fence-disk"].exit_code = 4; // the peer knows of it
         each->on_helper = [this, side = each->side()](const replica::helper_call& call) {
             return helper_called(side, call);
@@ -49,6 +45,10 @@ history::history(const run_options& given)
             }
         }
     }
+    errors_.emplace(world_);
+    if (given.all_faults) {
+        faults_.draw_timer_order();
+    }
 }
 
 // In a swarm one disk may be far slower than the other, and than the network.
@@ -58,8 +58,10 @@ instant history::any_latency() {
 }
 
 // Starts a command and does not wait for it: others may come in between.
-void history::ask(const std::function<void(replica::on_outcome)>& command) {
-    command([](const replica::outcome&) {});
+void history::ask(unsigned side, const std::function<void(replica::on_outcome)>& command) {
+    if (up(side)) {
+        command(world_.tracked(side));
+    }
 }
 
 // --- nodes ---
@@ -77,7 +79,7 @@ void history::attach(unsigned side, volume_number volume) {
     if (at(side).data_disk(volume).under_way() + at(side).metadata_disk(volume).under_way() > 0) {
         return; // of a disk that was given up
     }
-    ask([&](replica::on_outcome done) { at(side).attach(volume, std::move(done)); });
+    ask(side, [&](replica::on_outcome done) { at(side).attach(volume, std::move(done)); });
 }
 
 void history::connect(unsigned side, bool discard_my_data) {
@@ -94,7 +96,7 @@ void history::crash_node(unsigned side, bool noticed) {
     }
     seen_.crashes(side);
     ++result_.crashes;
-    world_.print(side, "CRASHES");
+    world_.say(side, "CRASHES");
     at(side).crash(noticed);
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
         at(side).data_disk(number).faults.hung = false;
@@ -102,6 +104,21 @@ void history::crash_node(unsigned side, bool noticed) {
     if (promoting_ == side) {
         promoting_.reset();
     }
+}
+
+void history::restart_node(unsigned side) {
+    if (!up(side)) {
+        start_node(side);
+    }
+}
+
+void history::kill_engine(unsigned side) {
+    if (promoting_) {
+        return; // see crash_node()
+    }
+    seen_.engine_dies(side);
+    ++result_.crashes;
+    at(side).kill();
 }
 
 void history::replace_engine(unsigned side) {
@@ -208,7 +225,7 @@ void history::promote_someone() {
 
 void history::promote(unsigned side) {
     promoting_ = side;
-    world_.print(side, "IS TO BE PROMOTED");
+    world_.say(side, "IS TO BE PROMOTED");
     at(side).machine().primary(false, [this](const replica::outcome& ended) {
         promoting_.reset();
         result_.promotions += ended.ok ? 1 : 0;
@@ -348,8 +365,7 @@ run_result history::run() {
     }
     result_.failure = world_.failure();
     if (!result_.failure.empty()) {
-        result_.failure +=
-            fmt::format("\n    A: {}\n    B: {}", world_.describe(0), world_.describe(1));
+        result_.failure += world_.describe();
     }
     result_.requests = world_.requests_done;
     return result_;

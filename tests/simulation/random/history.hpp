@@ -9,9 +9,11 @@
 
 #include "history_settings.hpp"
 #include "random_run.hpp"
-#include "simulation/world/error_judge.hpp"
+#include "simulation/world/checks.hpp"
+#include "simulation/world/error_checker.hpp"
+#include "simulation/world/faults.hpp"
 #include "simulation/world/observer.hpp"
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 #include "swarm.hpp"
 
 namespace lockstep::simulation {
@@ -29,7 +31,7 @@ private:
         return static_cast<volume_number>(choices_.below(settings_.node.volumes));
     }
     instant any_latency();
-    void ask(const std::function<void(replica::on_outcome)>& command);
+    void ask(unsigned side, const std::function<void(replica::on_outcome)>& command);
     void pause(instant most) { world_.run_for(choices_.below(most + 1)); }
     bool going_on() const { return world_.failure().empty(); }
 
@@ -59,6 +61,8 @@ private:
     void attach(unsigned side, volume_number volume);
     void connect(unsigned side, bool discard_my_data = false);
     void crash_node(unsigned side, bool noticed);
+    void restart_node(unsigned side);
+    void kill_engine(unsigned side);
     void replace_engine(unsigned side);
 
     // --- faults (history_faults.cpp) ---
@@ -112,7 +116,6 @@ private:
     // --- peace (history_peace.cpp) ---
     void finish();
     void make_peace();
-    void check_waits();
     void wake_up();
     void help(unsigned side);
     void settle_split_brain();
@@ -130,11 +133,16 @@ private:
     random_source choices_;
     swarm swarm_;
     history_settings settings_;
-    world world_;
+    pair_world world_;
     run_options given_;
     bool flushes_next_ = false; // for --commits
     observer seen_;
-    error_judge errors_{world_};
+    std::optional<error_checker> errors_;
+    faults faults_{world_,
+                   choices_,
+                   {.power_off = [this](unsigned id) { crash_node(id, choices_.percent(50)); },
+                    .power_on = [this](unsigned id) { restart_node(id); },
+                    .kill_engine = [this](unsigned id) { kill_engine(id); }}};
     run_result result_;
     std::uint64_t hot_sector_ = 0;
     std::optional<unsigned> promoting_;

@@ -18,7 +18,7 @@ void history::command_step() {
     switch (swarm_.pick(choice::command, 12)) {
     case 0:
     case 1:
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             machine.peer(only_peer).disconnect(false, std::move(done));
         });
         break;
@@ -29,38 +29,39 @@ void history::command_step() {
         break;
     case 4:
         if (seen_.is_primary(side)) {
-            ask([&](replica::on_outcome done) { machine.secondary(std::move(done)); });
+            ask(side, [&](replica::on_outcome done) { machine.secondary(std::move(done)); });
         }
         break;
     case 5:
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             machine.peer(only_peer).pause_sync(volume, std::move(done));
         });
         break;
     case 6:
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             machine.peer(only_peer).resume_sync(volume, std::move(done));
         });
         break;
     case 7:
-        ask([&](replica::on_outcome done) { machine.suspend_io(std::move(done)); });
+        ask(side, [&](replica::on_outcome done) { machine.suspend_io(std::move(done)); });
         break;
     case 8:
         // By hand it also ends the wait for a fence-peer handler.
         if (at(side).state().suspended_user && !at(side).state().suspended_fencing) {
-            ask([&](replica::on_outcome done) { machine.resume_io(std::move(done)); });
+            ask(side, [&](replica::on_outcome done) { machine.resume_io(std::move(done)); });
         }
         break;
     case 9: {
         const std::uint64_t first = 8 * choices_.below(256);
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             machine.peer(only_peer).verify(volume, first, first + 1024, std::move(done));
         });
         break;
     }
     case 10:
         if (settings_.disk_errors) {
-            ask([&](replica::on_outcome done) { machine.detach(volume, false, std::move(done)); });
+            ask(side,
+                [&](replica::on_outcome done) { machine.detach(volume, false, std::move(done)); });
             pause(20 * millisecond);
             if (up(side) && choices_.percent(70)) {
                 attach(side, volume);
@@ -95,7 +96,7 @@ void history::begin_from_scratch() {
         return;
     }
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
-        const auto ended = world_.run([&](replica::on_outcome done) {
+        const auto ended = world_.await([&](replica::on_outcome done) {
             at(any_side()).machine().new_current_uuid(number, true, std::move(done));
         });
         if (!ended.ok) {
@@ -131,22 +132,22 @@ void history::type_one(unsigned side) {
         outdate(side, volume);
         break;
     case 4:
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             machine.peer(only_peer).verify(volume, 0, 8 * choices_.below(256), std::move(done));
         });
         break;
     case 5:
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             machine.peer(only_peer).pause_sync(volume, std::move(done));
         });
         break;
     case 6:
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             machine.peer(only_peer).resume_sync(volume, std::move(done));
         });
         break;
     case 7:
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             machine.peer(only_peer).disconnect(false, std::move(done));
         });
         break;
@@ -173,7 +174,7 @@ void history::invalidate(unsigned side, volume_number volume) {
 void history::invalidate_remote(unsigned side, volume_number volume) {
     if (seen_.has_all(side) && at(side).state(volume).disk == state::disk::up_to_date) {
         seen_.now_stale(1 - side);
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             at(side).peer().invalidate_remote(volume, std::move(done));
         });
     }
@@ -239,7 +240,7 @@ void history::grow(unsigned side) {
         auto wanted = settings_.node.disk;
         wanted.al_extents = choices_.percent(50) ? 67 : 1237;
         wanted.al_updates = choices_.percent(70);
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             at(side).machine().change_activity_log(volume, wanted, std::move(done));
         });
         return pause(20 * millisecond);
@@ -255,7 +256,7 @@ void history::grow(unsigned side) {
     for (auto& each : world_.nodes) {
         each->size_option[volume] = arguments.size_sectors;
     }
-    ask([&](replica::on_outcome done) {
+    ask(side, [&](replica::on_outcome done) {
         at(side).machine().resize(volume, at(side).properties_now(volume), arguments,
                                   std::move(done));
     });
@@ -281,14 +282,14 @@ void history::grow_devices() {
     for (const unsigned side : {first, 1 - first}) {
         const std::uint64_t before = at(side).data_disk(volume).sectors();
         if ((side == first || both) && before < settings_.node.device_sectors + 8192) {
-            world_.print(side, fmt::format("[{}] DEVICE GROWS BY {}", volume, added));
+            world_.say(side, fmt::format("[{}] DEVICE GROWS BY {}", volume, added));
             at(side).grow_device(volume, before + added);
         }
     }
     pause(20 * millisecond);
     const unsigned asks = any_side();
     if (up(asks) && choices_.percent(75)) {
-        ask([&](replica::on_outcome done) {
+        ask(asks, [&](replica::on_outcome done) {
             at(asks).machine().resize(volume, at(asks).properties_now(volume),
                                       configured_size(volume), std::move(done));
         });
@@ -303,7 +304,7 @@ void history::resize_as_configured(unsigned side) {
         if (!settings_.devices_grow && !at(side).size_option.contains(volume)) {
             continue;
         }
-        world_.run([&](replica::on_outcome done) {
+        world_.await([&](replica::on_outcome done) {
             at(side).machine().resize(volume, at(side).properties_now(volume),
                                       configured_size(volume), std::move(done));
         });

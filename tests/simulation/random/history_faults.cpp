@@ -20,6 +20,10 @@ bool syncing(const state::volume_state& now) {
 } // namespace
 
 void history::fault_step() {
+    if (given_.all_faults && choices_.percent(70)) {
+        faults_.cause_any();
+        return;
+    }
     const auto dice = swarm_.pick(choice::fault, settings_.disk_errors ? 12 : 9);
     if (dice < 4) {
         network_fault();
@@ -116,7 +120,7 @@ void history::hang_disk(unsigned side) {
     pause(2 * second);
     if (up(side) && choices_.percent(50)) {
         seen_.now_without_disk(side);
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             at(side).machine().detach(volume, true, std::move(done));
         });
         pause(second);
@@ -134,6 +138,9 @@ void history::mend_disks(unsigned side) {
         auto& data = at(side).data_disk(number);
         auto& metadata = at(side).metadata_disk(number);
         const bool was_dead = data.faults.dead || metadata.faults.dead;
+        if (data.faults.hung) {
+            data.unhang();
+        }
         for (disk* each : {&data, &metadata}) {
             const instant latency = each->faults.latency_max;
             each->faults = {};
@@ -151,7 +158,7 @@ void history::mend_disks(unsigned side) {
             create_metadata(at(side).metadata_at(number));
             seen_.now_stale(side);
             world_.models[number].note_empty_disk();
-            world_.print(side, "HAS A NEW DISK");
+            world_.say(side, "HAS A NEW DISK");
         }
         if (up(side) && unused && idle) {
             attach(side, number);
@@ -185,11 +192,8 @@ void history::story() {
 void history::kill_in_resync() {
     const unsigned side = any_side();
     if (choices_.percent(60)) {
-        ask([&](replica::on_outcome done) {
-            if (up(side)) {
-                at(side).peer().disconnect(true, std::move(done));
-            }
-        });
+        ask(side,
+            [&](replica::on_outcome done) { at(side).peer().disconnect(true, std::move(done)); });
         for (unsigned count = 0; count < 20; ++count) {
             if (seen_.is_primary(0) || seen_.is_primary(1)) {
                 client_step(seen_.is_primary(0) ? 0 : 1);
@@ -255,7 +259,7 @@ void history::write_alone_and_kill() {
         return;
     }
     if (up(1 - side)) {
-        ask([&](replica::on_outcome done) {
+        ask(1 - side, [&](replica::on_outcome done) {
             at(1 - side).peer().disconnect(true, std::move(done));
         });
     }
@@ -308,7 +312,7 @@ void history::lose_disk_and_kill() {
         return;
     }
     const bool by_force = choices_.percent(50);
-    ask([&](replica::on_outcome done) {
+    ask(side, [&](replica::on_outcome done) {
         at(side).machine().detach(volume, by_force, std::move(done));
     });
     pause(choices_.percent(50) ? 5 * millisecond : 50 * millisecond);
@@ -353,7 +357,7 @@ void history::lie_and_kill() {
 
 void history::verify_all(unsigned side) {
     for (volume_number number = 0; number < settings_.node.volumes && going_on(); ++number) {
-        world_.run([&](replica::on_outcome done) {
+        world_.await([&](replica::on_outcome done) {
             at(side).peer().verify(number, 0, at(side).device_size(number), std::move(done));
         });
         world_.run_until([&] { return at(side).state(number).connection == connection::connected; },

@@ -129,8 +129,8 @@ void history::check_not_alone_unfenced() {
             const bool unknown =
                 now.connection < connection::connected && now.peer_disk > state::disk::outdated;
             if (unknown && now.disk == state::disk::up_to_date && !now.suspended()) {
-                world_.fail_with(fmt::format("node {} goes on alone though its peer is not fenced",
-                                             side == 0 ? 'A' : 'B'));
+                world_.fail_with(
+                    fmt::format("node {} goes on alone though its peer is not fenced", side));
             }
         }
     }

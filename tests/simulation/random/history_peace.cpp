@@ -17,25 +17,6 @@ bool history::settled() {
     return world_.quiet() && world_.is_in_sync();
 }
 
-// With the network and the disks good again a request may only wait for something that status
-// names; it does not wait for an administrator who does not know.
-void history::check_waits() {
-    const bool all_ended = world_.run_until([this] { return world_.quiet(); }, 60 * second);
-    for (unsigned side = 0; side < 2 && !all_ended; ++side) {
-        if (!up(side) || at(side).requests_open() == 0 || at(side).state().suspended()) {
-            continue;
-        }
-        bool named = false;
-        for (const auto& each : at(side).status().volumes) {
-            named |= !each.waiting_for.empty();
-        }
-        if (!named) {
-            world_.fail_with(fmt::format("node {}: {} requests wait without a reason",
-                                         side == 0 ? 'A' : 'B', at(side).requests_open()));
-        }
-    }
-}
-
 // Nodes run, disks are whole, and both look for each other.
 void history::wake_up() {
     for (unsigned side = 0; side < 2; ++side) {
@@ -100,12 +81,14 @@ void history::settle_split_brain() {
         return;
     }
     const unsigned victim = 1 - better_side();
-    world_.run([&](replica::on_outcome done) { at(victim).machine().secondary(std::move(done)); });
+    world_.await(
+        [&](replica::on_outcome done) { at(victim).machine().secondary(std::move(done)); });
     if (seen_.was_overruled() && !seen_.holds_all(1 - victim)) {
         seen_.all_is_doubtful(); // what has ended before the demotion, too
     }
     for (unsigned side = 0; side < 2; ++side) {
-        ask([&](replica::on_outcome done) { at(side).peer().disconnect(true, std::move(done)); });
+        ask(side,
+            [&](replica::on_outcome done) { at(side).peer().disconnect(true, std::move(done)); });
     }
     for (volume_number number = 0; number < settings_.node.volumes && going_on(); ++number) {
         if (seen_.was_overruled() && are_unrelated(number)) {
@@ -136,13 +119,13 @@ bool history::are_unrelated(volume_number volume) {
 
 // What the refusal of unrelated data says to do.
 void history::create_anew(unsigned side, volume_number volume) {
-    world_.run([&](replica::on_outcome done) {
+    world_.await([&](replica::on_outcome done) {
         at(side).machine().detach(volume, false, std::move(done));
     });
     if (at(side).state(volume).disk == state::disk::diskless) {
         create_metadata(at(side).metadata_at(volume));
-        world_.print(side, "HAS NEW METADATA");
-        world_.run([&](replica::on_outcome done) { at(side).attach(volume, std::move(done)); });
+        world_.say(side, "HAS NEW METADATA");
+        world_.await([&](replica::on_outcome done) { at(side).attach(volume, std::move(done)); });
     }
 }
 
@@ -151,9 +134,9 @@ void history::help(unsigned side) {
     if (at(side).state().suspended_fencing && !seen_.connected(side)) {
         seen_.overruled();
     }
-    ask([&](replica::on_outcome done) { machine.resume_io(std::move(done)); });
+    ask(side, [&](replica::on_outcome done) { machine.resume_io(std::move(done)); });
     for (volume_number number = 0; number < settings_.node.volumes && going_on(); ++number) {
-        ask([&](replica::on_outcome done) {
+        ask(side, [&](replica::on_outcome done) {
             machine.peer(only_peer).resume_sync(number, std::move(done));
         });
         const auto now = at(side).state(number);
@@ -162,7 +145,7 @@ void history::help(unsigned side) {
                              now.peer_disk == state::disk::up_to_date;
         if (spoiled) {
             // pass_on: the disk is looked at, and attached again.
-            world_.run(
+            world_.await(
                 [&](replica::on_outcome done) { machine.detach(number, false, std::move(done)); });
         }
         attach(side, number);
@@ -178,7 +161,7 @@ void history::choose_good_data() {
             continue;
         }
         for (auto& each : world_.nodes) {
-            world_.run(
+            world_.await(
                 [&](replica::on_outcome done) { each->machine().secondary(std::move(done)); });
         }
         // A demoted node accepts its own disk again.
@@ -216,7 +199,7 @@ void history::give_up_refused_disk() {
         if (!refused || !seen_.reaches_good_peer(side)) {
             continue;
         }
-        world_.run(
+        world_.await(
             [&](replica::on_outcome done) { at(side).machine().secondary(std::move(done)); });
         const bool is_better = (seen_.has_all(side) && !seen_.has_all(1 - side)) ||
                                (seen_.holds_all(side) && !seen_.holds_all(1 - side));
@@ -243,7 +226,7 @@ void history::demote_who_refuses() {
         if (!seen_.is_primary(side) || at(side).state().connection != connection::standalone) {
             continue;
         }
-        world_.run(
+        world_.await(
             [&](replica::on_outcome done) { at(side).machine().secondary(std::move(done)); });
         for (volume_number number = 0; number < settings_.node.volumes; ++number) {
             attach(side, number);
@@ -269,16 +252,15 @@ void history::check_reconnect_is_needed() {
 
 void history::make_peace() {
     auto& net = world_.net;
-    net.faults.cut = false;
-    net.faults.cut_from = {};
-    net.faults.delay_max = 200'000;
+    faults_.mend_links(0);
     for (unsigned side = 0; side < 2; ++side) {
         if (!up(side)) {
             start_node(side);
         }
         mend_disks(side);
     }
-    check_waits();
+    world_.run_until([this] { return world_.quiet(); }, 60 * second);
+    check_waits_have_reasons(world_);
     peace_ = true;
     for (int round = 0; round < 6 && !settled() && going_on(); ++round) {
         if (round == 3) {
@@ -287,7 +269,7 @@ void history::make_peace() {
             // version can't do takes an upgrade.
             net.dialect = net.dialect.is_numbered() ? net.dialect : network_dialect{};
             for (auto& each : world_.nodes) {
-                ask([&](replica::on_outcome done) {
+                ask(each->side(), [&](replica::on_outcome done) {
                     each->peer().disconnect(true, std::move(done));
                 });
             }
@@ -344,7 +326,8 @@ void history::resync_what_stayed_marked() {
         return;
     }
     const unsigned target = is_marked(0) ? 1 : 0;
-    world_.run([&](replica::on_outcome done) { at(target).machine().secondary(std::move(done)); });
+    world_.await(
+        [&](replica::on_outcome done) { at(target).machine().secondary(std::move(done)); });
     world_.disconnect(target);
     wake_up();
     help(0); // the resync may be paused as well
@@ -375,7 +358,10 @@ void history::finish() {
         grow_at_last();
     }
     if (going_on()) {
-        world_.check_converged();
+        world_.settle();
+    }
+    if (world_.has_open_commands()) {
+        world_.fail_with("a command does not end");
     }
     peace_ = false;
 }

@@ -147,7 +147,7 @@ history_settings draw_settings(random_source& random, const run_options& given) 
                      drawn.dialect.version_max >= 90;
     drawn.recovering = given.recovering;
     drawn.dialect.marked = !given.foreign;
-    drawn.disk_errors |= given.edges && apart.percent(50);
+    drawn.disk_errors |= (given.edges && apart.percent(50)) || given.all_faults;
     if (given.v09) {
         drawn.node.v09_bitmaps = std::array{1U, 2U, 3U, 7U, 15U}[apart.below(5)];
         if (apart.percent(70)) {

@@ -58,7 +58,7 @@ bool history::take_over(unsigned side) {
     replaced_ = 1 - side;
     seen_.now_fenced(1 - side);
     // Without asking the other one.
-    world_.run(
+    world_.await(
         [&](replica::on_outcome done) { at(side).peer().disconnect(true, std::move(done)); });
     pause(choices_.percent(50) ? 0 : second);
     return world_.primary(side);
@@ -72,7 +72,7 @@ void history::demote_replaced(unsigned side) {
         return status.suspended_fencing && !status.volumes[0].waiting_for.starts_with("waiting");
     };
     world_.run_until(has_heard, 60 * second);
-    const auto demoted = world_.run([&](replica::on_outcome done) {
+    const auto demoted = world_.await([&](replica::on_outcome done) {
         at(side).machine().secondary_with_errors(std::move(done));
     });
     if (!demoted.ok) {

@@ -71,7 +71,7 @@ public:
             recover(id);
         }
         result_.failure = failure();
-        result_.requests = completed;
+        result_.requests = completed();
         result_.settings = fmt::format("{} disks, {} clients", settings.disks, settings.clients);
         return result_;
     }
@@ -83,7 +83,7 @@ private:
 
     void require(const std::function<void(on_outcome)>& command) {
         if (const outcome end = await(command); !end.ok) {
-            fail(end.text + describe());
+            fail_with(end.text + describe());
         }
     }
 
@@ -178,7 +178,7 @@ private:
             }
             if (!each->alive() && each->side() < settings.disks && random.percent(80) &&
                 !dump_and_restore(each->metadata_at(0))) {
-                fail("dump-md or restore-md has failed");
+                fail_with("dump-md or restore-md has failed");
             }
         }
         if (all_stop) {
@@ -242,7 +242,7 @@ private:
             submit_some();
         });
         if ((settings.disks == 2 ? found.differing : found.repaired[id]) != 1) {
-            fail("the scrub did not find exactly the corrupt block");
+            fail_with("the scrub did not find exactly the corrupt block");
         } else if (settings.disks == 2) {
             work(milliseconds(100));
             require([&](const on_outcome& done) { engine(id).invalidate(0, done, false); });
@@ -260,7 +260,7 @@ private:
             run_for(milliseconds(500));
             calm = is_in_sync() && nodes[primary_]->requests_open() == 0 ? calm + 1 : 0;
             if (turn == 200) {
-                fail("the nodes do not get in sync" + describe());
+                fail_with("the nodes do not get in sync" + describe());
             }
         }
     }
@@ -275,8 +275,8 @@ private:
             adjust_all();
         }
         await_sync();
-        if (errors != 0) {
-            fail("a request has failed" + describe());
+        if (errors() != 0) {
+            fail_with("a request has failed" + describe());
         }
         settle();
     }

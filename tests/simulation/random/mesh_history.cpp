@@ -6,6 +6,9 @@
 #include "kernel/replica/api/timers.hpp"
 #include "mesh_history_settings.hpp"
 #include "random_run.hpp"
+#include "simulation/world/checks.hpp"
+#include "simulation/world/error_checker.hpp"
+#include "simulation/world/faults.hpp"
 #include "simulation/world/mesh_constraint.hpp"
 #include "simulation/world/mesh_world.hpp"
 
@@ -25,7 +28,11 @@ public:
     explicit mesh_history(const run_options& options)
         : mesh_world(options.seed, draw_mesh_settings(options)), steps_(options.steps),
           is_dense_(options.dense), is_recovering_(options.recovering),
-          is_indirect_(options.indirect) {}
+          is_indirect_(options.indirect), has_all_faults_(options.all_faults) {
+        if (has_all_faults_) {
+            faults_.draw_timer_order();
+        }
+    }
 
     run_result run() {
         begin();
@@ -40,7 +47,7 @@ public:
             // Few kinds of trouble in each round, and these often.
             std::vector<std::size_t> kinds;
             for (auto count = random.between(1, 7); count > 0; --count) {
-                kinds.push_back(random.below(troubles.size()));
+                kinds.push_back(random.below(troubles_.size()));
             }
             for (auto left = steps_ != 0 ? steps_ : random.between(3, 40);
                  left > 0 && failure().empty(); --left) {
@@ -59,7 +66,7 @@ public:
             make_peace();
         }
         result_.failure = failure();
-        result_.requests = completed;
+        result_.requests = completed();
         result_.settings =
             fmt::format("{} disks, {} clients, quorum {}", settings.disks, settings.clients,
                         static_cast<int>(settings.each.resource.quorum));
@@ -67,11 +74,23 @@ public:
     }
 
 private:
+    // A command of an administrator, or else a fault of faults.hpp.
     struct trouble {
-        const char* name;
-        void (*cause)(mesh_history& it, unsigned id, unsigned other);
+        std::string_view name;
+        void (*command)(mesh_history& it, unsigned id, unsigned other) = nullptr;
     };
-    static const std::array<trouble, 19> troubles;
+    static const std::array<trouble, 19> usual_troubles;
+
+    static std::vector<trouble> list_troubles(bool with_all_faults) {
+        std::vector<trouble> listed(usual_troubles.begin(), usual_troubles.end());
+        for (const faults::kind& each : faults::all()) {
+            if (with_all_faults &&
+                std::ranges::find(listed, each.name, &trouble::name) == listed.end()) {
+                listed.push_back({each.name});
+            }
+        }
+        return listed;
+    }
 
     bool has_quorum() const { return settings.each.resource.quorum != options::node_count::off; }
     bool relies_on_fencing() const {
@@ -94,28 +113,13 @@ private:
         return found;
     }
 
-    // Every command has to end, unless its engine does.
-    on_outcome counted(unsigned id) {
-        const auto life = std::pair(id, nodes[id]->incarnation());
-        ++open_commands_[life];
-        return [this, life](const outcome& end) {
-            --open_commands_[life];
-            say(fmt::format("n{} command ends {}", life.first, end.text));
-        };
-    }
-
-    bool is_idle() {
-        return std::ranges::all_of(nodes, [this](const auto& each) {
-            return each->requests_open() == 0 &&
-                   open_commands_[{each->side(), each->incarnation()}] == 0;
-        });
-    }
+    bool is_idle() const { return quiet() && !has_open_commands(); }
 
     void expect(const char* what, const std::function<bool()>& condition) {
         for (const instant end = events.now() + seconds(200); failure().empty() && !condition();
              run_for(milliseconds(250))) {
             if (events.now() > end) {
-                fail(fmt::format("not reached: {}{}", what, describe()));
+                fail_with(fmt::format("not reached: {}{}", what, describe()));
             }
         }
     }
@@ -126,7 +130,7 @@ private:
         if (const outcome end =
                 await([&](const on_outcome& done) { engine(id).primary(force, done); });
             !end.ok) {
-            fail(fmt::format("node {} is not promoted: {}{}", id, end.text, describe()));
+            fail_with(fmt::format("node {} is not promoted: {}{}", id, end.text, describe()));
         }
         ++result_.promotions;
     }
@@ -184,6 +188,8 @@ private:
                     submit(id, any_volume(), operation::flush, 0, 0);
                 } else if (kind < 40) {
                     submit(id, any_volume(), operation::read, first, sectors);
+                } else if (kind < 43 && has_all_faults_) {
+                    discard(id, any_volume(), first, sectors);
                 } else {
                     submit(id, any_volume(), kind < 45 ? operation::write_zeroes : operation::write,
                            first, sectors, random.percent(30));
@@ -212,7 +218,7 @@ private:
         // The administrator decides whether to do without what a distant node has missed.
         if (has_quorum() && !has_distant_node() && constraint_.permits(id)) {
             say(fmt::format("== primary {}", id));
-            engine(id).primary(false, counted(id));
+            engine(id).primary(false, tracked(id));
         }
     }
 
@@ -226,11 +232,15 @@ private:
         } else if (random.percent(writers.empty() ? 60 : 15)) {
             try_promotion(id);
         } else {
-            const trouble& chosen = troubles.at(kinds[random.below(kinds.size())]);
+            const trouble& chosen = troubles_.at(kinds[random.below(kinds.size())]);
             load();
             run_for(random.below(random.percent(50) ? 300'000 : 3'000'000));
-            say(fmt::format("== {} {} ({})", chosen.name, id, other));
-            chosen.cause(*this, id, other);
+            if (chosen.command != nullptr) {
+                say(fmt::format("== {} {} ({})", chosen.name, id, other));
+                chosen.command(*this, id, other);
+            } else {
+                faults_.cause(chosen.name, id, other);
+            }
         }
         pass_time();
     }
@@ -252,7 +262,7 @@ private:
                     options::net_options net = nodes[id]->settings().net;
                     net.protocol = settings.distant_protocol;
                     if (!peer(id, other).change_net_options(net).ok) {
-                        peer(id, other).disconnect(true, counted(id));
+                        peer(id, other).disconnect(true, tracked(id));
                     }
                 }
             }
@@ -291,16 +301,9 @@ private:
         if (id == other) {
             const unsigned slow = any_node();
             nodes[slow]->data_disk(any_volume()).faults.hung = true;
-            events.after(4 * time, [this, slow] { mend_disks(slow); });
+            events.after(4 * time, [this, slow] { faults_.mend_disks(slow); });
         } else {
-            network& link = between(id, other);
-            link.faults.cut = true;
-            events.after(time, [&link, breaks = random.percent(60)] {
-                if (breaks) {
-                    link.break_connection();
-                }
-                link.faults.cut = false;
-            });
+            faults_.flap(id, other, time, random.percent(60));
         }
         flaps_until_ = std::max(flaps_until_, events.now() + 4 * time);
         load();
@@ -315,16 +318,9 @@ private:
         }
     }
 
-    void mend_disks(unsigned id) {
-        for (volume_number volume = 0; volume < settings.each.volumes; ++volume) {
-            nodes[id]->data_disk(volume).faults = {};
-            nodes[id]->data_disk(volume).unhang();
-        }
-    }
-
     void mend(unsigned id) {
-        cut_off(id, false);
-        mend_disks(id);
+        faults_.mend_links(id);
+        faults_.mend_disks(id);
         adjust(id);
     }
 
@@ -354,7 +350,7 @@ private:
         if (random.percent(50) || given.quorum_minimum_redundancy != options::node_count::off) {
             run_for(seconds(4));
             expect("survivors in sync", [this] { return is_in_sync(); });
-            compare_good_disks();
+            compare_good_disks(*this);
         }
         promote_or_fail(next, false);
         if (forwards(next)) {
@@ -362,7 +358,7 @@ private:
         }
         serve_without_errors();
         expect("survivors in sync", [this] { return is_in_sync(); });
-        compare_good_disks();
+        compare_good_disks(*this);
     }
 
     // From peace. The faults that follow meet its resync at any stage.
@@ -407,20 +403,20 @@ private:
     }
 
     void serve_without_errors() {
-        const std::uint64_t before = errors;
+        const std::uint64_t before = errors();
         for (volume_number volume = 0; volume < settings.each.volumes && !primaries().empty();
              ++volume) {
             submit(primaries().front(), volume, operation::read, 0, 216);
         }
         load();
         expect("requests end", [this] { return is_idle(); });
-        if (errors != before) {
-            fail("requests fail in peace" + describe());
+        if (errors() != before) {
+            fail_with("requests fail in peace" + describe());
         }
     }
 
     void demote(unsigned id) {
-        await([&](const on_outcome& done) { engine(id).secondary_with_errors(done); });
+        await([&](const on_outcome& done) { demote_by_force(id, done); });
     }
 
     // One that has met newer data, or has lost the data of its users, needs an administrator.
@@ -438,13 +434,14 @@ private:
         }
         say("== peace");
         for (unsigned id = 0; id < size(); ++id) {
-            mend_disks(id);
+            faults_.mend_disks(id);
         }
         if (random.percent(30)) {
             run_for(seconds(6));
             if (is_idle()) {
-                compare_good_disks();
+                compare_good_disks(*this);
             }
+            check_waits_have_reasons(*this);
         }
         unsigned calm = 0;
         expect("all in sync", [&] {
@@ -463,7 +460,7 @@ private:
         for (const auto& each : nodes) {
             for (const char* handler : {"split-brain", "out-of-sync"}) {
                 if (each->helpers_called.contains(handler)) {
-                    fail(fmt::format("node {} has called {}", each->side(), handler));
+                    fail_with(fmt::format("node {} has called {}", each->side(), handler));
                 }
             }
         }
@@ -485,11 +482,11 @@ private:
         }
         expect("all are unfenced", [this] { return constraint_.permits_all(); });
         if (is_recovering_ && random.percent(50)) {
-            const std::uint64_t before = errors;
+            const std::uint64_t before = errors();
             replace_engines();
             expect("in sync after a restart", [this] { return is_in_sync() && is_idle(); });
-            if (errors != before) {
-                fail("an engine restart makes requests fail" + describe());
+            if (errors() != before) {
+                fail_with("an engine restart makes requests fail" + describe());
             }
             run_for(seconds(1));
         }
@@ -506,85 +503,67 @@ private:
         }
         for (unsigned left = random.percent(20) ? 2 : 1; left > 0; --left) {
             if (const unsigned id = any_node(); nodes[id]->alive()) {
-                engine(id).resize(0, nodes[id]->properties_now(0), {}, counted(id));
+                engine(id).resize(0, nodes[id]->properties_now(0), {}, tracked(id));
             }
         }
     }
 
     mesh_constraint constraint_{*this};
+    error_checker error_checker_{*this};
+    faults faults_{*this,
+                   random,
+                   {.power_off = [this](unsigned id) { crash(id); },
+                    .power_on = [this](unsigned id) { adjust(id); },
+                    .kill_engine = [this](unsigned id) { nodes[id]->kill(); }}};
     std::uint32_t steps_;
     bool is_dense_;
     bool is_recovering_;
     bool is_indirect_;
+    bool has_all_faults_;
+    std::vector<trouble> troubles_ = list_troubles(has_all_faults_);
     instant flaps_until_ = 0;
     std::uint64_t first_size_ = 0;
-    std::map<std::pair<unsigned, std::uint64_t>, unsigned> open_commands_; // by node and its life
     run_result result_;
 };
 
-const std::array<mesh_history::trouble, 19> mesh_history::troubles{{
-    {"crash", [](mesh_history& it, unsigned id, unsigned) { it.crash(id); }},
-    {"crash of two",
-     [](mesh_history& it, unsigned id, unsigned other) {
-         it.crash(id);
-         it.crash(other);
-     }},
-    {"reboot",
-     [](mesh_history& it, unsigned id, unsigned) {
-         it.crash(id);
-         it.adjust(id);
-     }},
-    {"power failure",
-     [](mesh_history& it, unsigned, unsigned) {
-         for (unsigned each = 0; each < it.size(); ++each) {
-             it.crash(each);
-         }
-     }},
-    {"kill", [](mesh_history& it, unsigned id, unsigned) { it.nodes[id]->kill(); }},
-    {"cut off", [](mesh_history& it, unsigned id, unsigned) { it.cut_off(id, true); }},
-    {"cut", [](mesh_history& it, unsigned id,
-               unsigned other) { it.between(id, other).faults.cut = true; }},
-    {"break", [](mesh_history& it, unsigned id,
-                 unsigned other) { it.between(id, other).break_connection(); }},
-    {"hold up", [](mesh_history& it, unsigned id,
-                   unsigned other) { it.between(id, other).hold_up_one_channel(it.random); }},
+const std::array<mesh_history::trouble, 19> mesh_history::usual_troubles{{
+    {"crash"},
+    {"crash of two"},
+    {"reboot"},
+    {"power failure"},
+    {"kill"},
+    {"cut off"},
+    {"cut"},
+    {"break"},
+    {"hold up"},
     {"disconnect",
      [](mesh_history& it, unsigned id, unsigned other) {
-         it.peer(id, other).disconnect(it.random.percent(20), it.counted(id));
+         it.peer(id, other).disconnect(it.random.percent(20), it.tracked(id));
      }},
     {"leave",
      [](mesh_history& it, unsigned id, unsigned) {
          for (unsigned each = 0; each < it.size(); ++each) {
              if (each != id) {
-                 it.peer(id, each).disconnect(false, it.counted(id));
+                 it.peer(id, each).disconnect(false, it.tracked(id));
              }
          }
      }},
     {"secondary",
      [](mesh_history& it, unsigned id, unsigned) {
-         it.random.percent(50) ? it.engine(id).secondary(it.counted(id))
-                               : it.engine(id).secondary_with_errors(it.counted(id));
+         it.random.percent(50) ? it.engine(id).secondary(it.tracked(id))
+                               : it.demote_by_force(id, it.tracked(id));
      }},
     {"detach",
      [](mesh_history& it, unsigned id, unsigned) {
-         it.engine(id).detach(it.any_volume(), it.random.percent(30), it.counted(id));
+         it.engine(id).detach(it.any_volume(), it.random.percent(30), it.tracked(id));
      }},
-    {"disk dies", [](mesh_history& it, unsigned id,
-                     unsigned) { it.nodes[id]->data_disk(it.any_volume()).faults.dead = true; }},
-    {"disk errs",
-     [](mesh_history& it, unsigned id, unsigned) {
-         disk_faults& faults = it.nodes[id]->data_disk(it.any_volume()).faults;
-         faults.read_error_permille = faults.write_error_permille = 60;
-     }},
-    {"disk hangs", [](mesh_history& it, unsigned id,
-                      unsigned) { it.nodes[id]->data_disk(it.any_volume()).faults.hung = true; }},
-    {"disk is slow",
-     [](mesh_history& it, unsigned id, unsigned) {
-         it.nodes[id]->data_disk(it.any_volume()).faults.latency_max = milliseconds(60);
-     }},
+    {"disk dies"},
+    {"disk errs"},
+    {"disk hangs"},
+    {"disk is slow"},
     {"verify",
      [](mesh_history& it, unsigned id, unsigned other) {
-         it.peer(id, other).verify(it.any_volume(), 0, 256, it.counted(id));
+         it.peer(id, other).verify(it.any_volume(), 0, 256, it.tracked(id));
      }},
     {"grow", [](mesh_history& it, unsigned, unsigned) { it.grow(); }},
 }};

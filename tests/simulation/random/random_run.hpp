@@ -36,6 +36,7 @@ struct run_options {
     bool numbered = false;     // each node takes the other for DRBD 9, and speaks its language
     bool foreign = false;      // each node takes the other for the in-kernel DRBD
     bool v09 = false;          // the metadata are of DRBD 9
+    bool all_faults = false;   // every fault of faults.hpp, and either order of timers
     std::string story;         // "resync", "demote", ..., "lie"; empty: any or none
     bool ignore_flush = false; // sabotage of every disk: flushes do nothing
     bool ignore_fua = false;

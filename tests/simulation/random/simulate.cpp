@@ -50,7 +50,8 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 25> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 26> flags = {{
+        {options.all_faults, "--all-faults"},
         {options.primaries, "--primaries"},
         {options.partial, "--partial"},
         {options.maintenance, "--maintenance"},
@@ -154,6 +155,8 @@ int main(int argc, char** argv) try {
                  "faults and commands come just after a state has changed");
     app.add_flag("--dense", options.dense, "more faults and commands, on small devices");
     app.add_flag("--swarm", options.swarm, "few kinds of faults and commands in each history");
+    app.add_flag("--all-faults", options.all_faults, "every fault of machines, links and disks")
+        ->excludes("--maintenance", "--partial");
     app.add_flag("--congested", options.congested, "on-congestion is pull-ahead or disconnect")
         ->excludes("--cluster", "--mixed");
     app.add_flag("--foreign", options.foreign, "each node takes the other for the in-kernel DRBD")

@@ -48,7 +48,7 @@ bool crash_in_resize(const crash_plan& plan, unsigned writes) {
     }
     it.connect_both();
     it.expect(it.wait_in_sync(), "in sync after the crash");
-    it.check_converged();
+    it.settle();
     it.expect(it.primary(0), "promoted");
     it.expect(it.resize(0).ok, "resize again");
     it.grown_to(plan.sectors);
@@ -198,7 +198,7 @@ void the_size_of_a_peer_without_data_keeps_no_disk_from_being_attached(void**) {
     it.up_and_synced();
     it.some_writes_succeed(0, 10);
     it.expect(it.secondary(0), "demoted");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[0]->machine().detach(0, false, std::move(done));
     });
     for (auto& each : it.nodes) {
@@ -242,7 +242,7 @@ void the_writes_of_a_primary_without_a_disk_wait_while_the_metadata_move(void**)
     for (unsigned turn = 0; turn < 40; ++turn) {
         growing it(settings);
         it.up_and_synced();
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[0]->machine().detach(0, false, std::move(done));
         });
         it.run_for(second);
@@ -273,7 +273,7 @@ void a_write_that_waited_for_another_keeps_out_of_a_log_that_is_made_anew(void**
         it.net.faults.delay_max = turn * simulation::millisecond;
         it.write(0, 0, 0, 8);
         it.write(0, 0, 0, 8);
-        const auto changed = it.run([&](replica::on_outcome done) {
+        const auto changed = it.await([&](replica::on_outcome done) {
             it.nodes[0]->machine().change_activity_log(0, simulation::small_pair().disk,
                                                        std::move(done));
         });
@@ -452,7 +452,7 @@ void a_log_that_was_begun_anew_in_part_forgets_no_later_write(void**) {
         growing it;
         it.nodes[0]->size_option[0] = it.nodes[1]->size_option[0] = 8192;
         it.up_and_synced();
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[1]->machine().detach(0, false, std::move(done));
         });
         it.nodes[1]->size_option[0] = 12288;
@@ -542,7 +542,7 @@ void the_bitmap_of_a_growth_is_not_that_of_an_attach(void**) {
         },
         "B sends its bitmap");
     it.net.faults.data_cut_from[1] = true;
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[0]->machine().detach(0, true, std::move(done)); });
     it.write(0, 0, 8192, 8, true);
     it.run_for(20 * simulation::millisecond);
@@ -550,7 +550,7 @@ void the_bitmap_of_a_growth_is_not_that_of_an_attach(void**) {
     it.run_for(50 * simulation::millisecond);
     it.net.faults.data_cut_from[1] = false;
     it.expect_within([&] { return it.state_of(0).disk == state::disk::up_to_date; }, "A has all");
-    it.expect(it.missing_on(0, 0).empty(), "also what was written without its disk");
+    it.expect(missing_on(it, 0, 0).empty(), "also what was written without its disk");
     it.converge();
 }
 

@@ -186,7 +186,7 @@ void a_larger_disk_of_the_peer_thaws_a_primary_without_good_data(void**) {
     it.net.faults.cut = true;
     it.write(0, 0, 0, 8);
     it.run_for(30 * second);
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[1]->machine().detach(0, true, std::move(done)); });
     it.net.faults.cut = false;
     it.expect_within([&] { return it.both(connection::connected); }, "B is back without its disk");
@@ -228,7 +228,7 @@ void a_disk_that_has_grown_is_taken_back_by_a_primary_that_was_frozen(void**) {
     replica::resize_arguments alone;
     alone.assume_peer_has_space = true;
     it.expect(it.resize(1, alone).ok, "B grows");
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[1]->machine().detach(0, false, std::move(done));
     });
     it.nodes[0]->helper_answers["fence-disk"].exit_code = 4;
@@ -301,7 +301,7 @@ void a_demotion_that_fails_lets_no_write_in_before_the_next_one(void**) {
 void a_part_that_is_added_as_a_resync_ends_is_no_change_of_its_source(void**) {
     growing it;
     it.up_and_synced();
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[0]->machine().detach(0, false, std::move(done));
     });
     it.some_writes_succeed(0, 5);

@@ -198,7 +198,7 @@ void no_resize_during_a_resync_or_without_a_primary(void**) {
 void a_diskless_primary_stays_connected_when_its_peer_resizes(void**) {
     growing it;
     it.up_and_synced();
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[0]->machine().detach(0, false, std::move(done));
     });
     const std::uint64_t before = it.size_of(0);
@@ -259,7 +259,7 @@ void a_disk_may_be_attached_at_any_moment_of_a_resize(void**) {
     for (unsigned later = 0; later < 60; later += 4) {
         growing it(simulation::small_pair(), later + 1);
         it.up_and_synced();
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[1]->machine().detach(0, false, std::move(done));
         });
         it.some_writes_succeed(0, 5);
@@ -446,10 +446,10 @@ void a_peer_without_a_disk_does_not_take_the_option_size_back(void**) {
     for (const unsigned side : {1U, 0U}) {
         it.nodes[side]->size_option[0] = half.size_sectors;
     }
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[0]->machine().detach(0, false, std::move(done));
     });
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[1]->machine().detach(0, true, std::move(done)); });
     it.run_for(simulation::second);
     it.expect(it.attach(1), "B has its disk again, and hears the sizes of A");
@@ -462,7 +462,7 @@ void an_attach_does_not_shrink_the_device_of_a_primary(void**) {
     growing it;
     it.up_and_synced();
     const std::uint64_t size = it.size_of(0);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[0]->machine().detach(0, false, std::move(done));
     });
     it.nodes[0]->size_option[0] = size / 2;
@@ -479,7 +479,8 @@ void two_grown_disks_that_are_attached_at_once_agree_on_the_source(void**) {
     it.up_and_synced();
     it.expect(it.secondary(0), "nobody is Primary");
     for (auto& each : it.nodes) {
-        it.run([&](replica::on_outcome done) { each->machine().detach(0, true, std::move(done)); });
+        it.await(
+            [&](replica::on_outcome done) { each->machine().detach(0, true, std::move(done)); });
     }
     it.run_for(simulation::second);
     it.grow_devices(far_sectors);

@@ -60,7 +60,8 @@ struct growing_pair : pair_story {
     }
 
     bool attach_at(unsigned side, simulation::volume_number number) {
-        return run([&](replica::on_outcome done) { nodes[side]->attach(number, std::move(done)); })
+        return await(
+                   [&](replica::on_outcome done) { nodes[side]->attach(number, std::move(done)); })
             .ok;
     }
     void take(step next) {
@@ -98,7 +99,7 @@ struct growing_pair : pair_story {
         expect(size_of(a, 1) == size_of(b, 1) && size_of(a, 1) != 0, "both know its size");
     }
     void skip_first_sync(unsigned side) {
-        expect(run([&](replica::on_outcome done) {
+        expect(await([&](replica::on_outcome done) {
                    nodes[side]->machine().new_current_uuid(1, true, std::move(done));
                }).ok,
                "new-current-uuid --clear-bitmap");
@@ -169,7 +170,7 @@ void a_volume_that_the_peer_lacks_when_they_connect_holds_up_nothing(void**) {
     for (const bool used : {false, true}) {
         growing_pair it(used, true);
         it.watched = false;
-        it.expect(it.run([&](replica::on_outcome done) {
+        it.expect(it.await([&](replica::on_outcome done) {
                         it.nodes[b]->machine().detach(0, false, std::move(done));
                     }).ok,
                   "detached on B");

@@ -57,13 +57,13 @@ struct shrinking_pair : pair_story {
         return static_cast<simulation::volume_number>(nodes[side]->status().volumes.size());
     }
     bool detach(unsigned side, bool force = false) {
-        return run([&](replica::on_outcome done) {
+        return await([&](replica::on_outcome done) {
                    nodes[side]->machine().detach(1, force, std::move(done));
                })
             .ok;
     }
     replica::outcome remove(unsigned side) {
-        return run([&](replica::on_outcome done) {
+        return await([&](replica::on_outcome done) {
             nodes[side]->machine().remove_volume(1, std::move(done));
         });
     }
@@ -81,9 +81,10 @@ struct shrinking_pair : pair_story {
         attach_on(side);
     }
     void attach_on(unsigned side, simulation::volume_number number = 1) {
-        expect(
-            run([&](replica::on_outcome done) { nodes[side]->attach(number, std::move(done)); }).ok,
-            "attached");
+        expect(await([&](replica::on_outcome done) {
+                   nodes[side]->attach(number, std::move(done));
+               }).ok,
+               "attached");
     }
     void writes_go_on(unsigned side, unsigned count = 20) {
         some_writes_succeed(side, count, 0, 4096, 0);
@@ -258,12 +259,12 @@ void the_last_volume_is_removed(void**) {
     const auto& at_a = [&] { return it.nodes[a]->status(); };
     it.nodes[a]->helper_answers["fence-peer"].hangs = true;
     it.nodes[a]->helper_answers["fence-disk"] = {4, 10 * millisecond, false};
-    it.expect(it.run([&](replica::on_outcome done) {
+    it.expect(it.await([&](replica::on_outcome done) {
                     it.nodes[b]->machine().detach(0, false, std::move(done));
                 }).ok,
               "detached");
     it.run_for(second);
-    it.expect(it.run([&](replica::on_outcome done) {
+    it.expect(it.await([&](replica::on_outcome done) {
                     it.nodes[b]->machine().remove_volume(0, std::move(done));
                 }).ok,
               "removed");
@@ -396,7 +397,7 @@ void a_frozen_primary_goes_on_without_that_volume(void**) {
 // A has lost its disk of volume 0, which B serves; volume 1 it has itself.
 void one_without_data_gets_it_from_the_peer(void**) {
     frozen_pair it(frozen_pair::without_data(options::on_no_data::suspend_io));
-    it.expect(it.run([&](replica::on_outcome done) {
+    it.expect(it.await([&](replica::on_outcome done) {
                     it.nodes[a]->machine().detach(0, false, std::move(done));
                 }).ok,
               "detached");

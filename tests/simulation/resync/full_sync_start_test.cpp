@@ -10,7 +10,7 @@ namespace {
 
 using namespace lockstep;
 using replica::only_peer;
-using simulation::world;
+using simulation::pair_world;
 using state::connection;
 
 constexpr simulation::instant slow_disk = 400'000'000;
@@ -23,8 +23,8 @@ simulation::node_settings small_pair() {
 }
 
 // In sync and written to; then side 1 gets new metadata.
-struct replaced_disk : world {
-    explicit replaced_disk(std::uint64_t seed) : world(seed, small_pair()) {
+struct replaced_disk : pair_world {
+    explicit replaced_disk(std::uint64_t seed) : pair_world(seed, small_pair()) {
         for (auto& each : nodes) {
             simulation::create_metadata(each->metadata_at(0));
             each->start();
@@ -52,11 +52,10 @@ struct replaced_disk : world {
         connect_both();
         const bool joined = wait_in_sync();
         if (!joined || !failure().empty()) {
-            print_message("%s\nA: %s\nB: %s\n", failure().c_str(), describe(0).c_str(),
-                          describe(1).c_str());
+            print_message("%s%s\n", failure().c_str(), describe().c_str());
         }
         assert_true(joined);
-        check_converged();
+        settle();
         assert_true(failure().empty());
     }
 };
@@ -189,7 +188,7 @@ void a_sync_of_another_cause_does_not_wait_for_an_answer(void**) {
     pair.wait(
         [&] { return pair.volume(pair.b).at[only_peer].state.connection == connection::verify_t; },
         "B has agreed");
-    pair.run([&](replica::on_outcome done) {
+    pair.await([&](replica::on_outcome done) {
         pair.nodes[pair.a]->machine().detach(0, true, std::move(done));
     });
     pair.expect(pair.attach(pair.a), "A has its disk again");
@@ -205,7 +204,7 @@ void a_volume_in_sync_has_no_part_in_a_forced_promotion(void**) {
     simulation::story pair(settings);
     pair.expect(pair.secondary(pair.a), "A is demoted");
     const auto run = [&](unsigned side, auto command) {
-        pair.run([&](replica::on_outcome done) {
+        pair.await([&](replica::on_outcome done) {
             command(pair.nodes[side]->machine(), std::move(done));
         });
     };
@@ -226,7 +225,7 @@ void the_state_of_the_target_may_overtake_its_answer(void**) {
     it.net.faults.delay_max = 4 * simulation::millisecond;
     const auto ignored = [](const replica::outcome&) {};
     it.disconnect(it.b);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.b]->machine().invalidate(0, std::move(done));
     });
     it.connect_both();
@@ -246,7 +245,7 @@ void the_answer_to_invalidate_is_not_for_a_disk_that_was_attached_since(void**) 
     it.nodes[it.b]->stand_still(simulation::second / 5);
     it.nodes[it.a]->machine().invalidate(
         0, [&](const replica::outcome& end) { invalidated = end.ok; });
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[it.a]->machine().detach(0, true, std::move(done));
     });
     simulation::create_metadata(it.nodes[it.a]->metadata_at(0));
@@ -268,13 +267,13 @@ void the_only_good_disk_is_not_overwritten_from_one_that_lacks_writes(void**) {
         it.wait([&] { return it.peer_disk_of(story::a) == state::disk::inconsistent; }, "B fails");
         it.wait_quiet();
         it.break_writes(story::b, false);
-        const auto ended = it.run([&](replica::on_outcome done) {
+        const auto ended = it.await([&](replica::on_outcome done) {
             remote ? it.nodes[story::b]->peer().invalidate_remote(0, std::move(done))
                    : it.nodes[story::a]->machine().invalidate(0, std::move(done));
         });
         assert_int_equal(ended.code, static_cast<int>(state::verdict::no_up_to_date_disk));
         it.run_for(simulation::second);
-        assert_string_equal(it.missing_on(story::a, 0).c_str(), "");
+        assert_string_equal(missing_on(it, story::a, 0).c_str(), "");
     }
 }
 
@@ -302,13 +301,13 @@ void another_volume_that_loses_its_disk_does_not_let_the_bitmap_in_early(void**)
     settings.volumes = 2;
     story it(settings);
     simulation::node& target = *it.nodes[story::b];
-    it.run([&](replica::on_outcome done) { target.machine().detach(0, false, std::move(done)); });
+    it.await([&](replica::on_outcome done) { target.machine().detach(0, false, std::move(done)); });
     simulation::create_metadata(target.metadata_at(0));
     target.attach(0, [](const replica::outcome&) {});
     it.wait([&] { return it.disk_of(story::b) == state::disk::negotiating; }, "an empty disk");
     target.metadata_disk(0).faults.hung = true;
     it.run_for(simulation::second / 10);
-    it.run([&](replica::on_outcome done) { target.machine().detach(1, true, std::move(done)); });
+    it.await([&](replica::on_outcome done) { target.machine().detach(1, true, std::move(done)); });
     it.run_for(simulation::second / 10);
     target.metadata_disk(0).unhang();
     it.wait([&] { return it.disk_of(story::b) == state::disk::up_to_date; }, "the first is synced");

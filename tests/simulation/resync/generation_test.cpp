@@ -10,7 +10,7 @@ using simulation::story;
 using state::connection;
 
 void suspend_io(story& it, unsigned side) {
-    it.run(
+    it.await(
         [&](replica::on_outcome done) { it.nodes[side]->machine().suspend_io(std::move(done)); });
 }
 
@@ -112,7 +112,7 @@ void a_peer_that_has_lost_writes_does_not_stand_in_for_the_disk_that_has_them(vo
         it.wait(
             [&] { return it.volume(it.a).at[only_peer].state.connection < connection::connected; },
             "alone");
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, true, std::move(done));
         });
         it.nodes[it.b]->start();
@@ -138,7 +138,7 @@ void nor_where_that_disk_was_dropped_before_the_crash_was_noticed(void**) {
         }
         it.wait_quiet();
         it.nodes[it.b]->crash(false);
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, true, std::move(done));
         });
         it.wait(
@@ -169,7 +169,7 @@ void nor_does_a_primary_that_has_lost_them_for_its_successor(void**) {
         it.nodes[it.b]->crash(true);
         it.nodes[it.a]->machine().primary(false, [](const replica::outcome&) {});
         it.wait([&] { return it.nodes[it.a]->state().role == state::role::primary; }, "promoted");
-        it.run([&](replica::on_outcome done) {
+        it.await([&](replica::on_outcome done) {
             it.nodes[it.a]->machine().detach(0, true, std::move(done));
         });
         it.nodes[it.b]->start();
@@ -220,7 +220,7 @@ void so_is_who_had_detached_its_disk_meanwhile(void**) {
             it.wait_quiet();
             it.nodes[it.a]->crash(true);
             it.run_for(simulation::second);
-            it.run([&](replica::on_outcome done) {
+            it.await([&](replica::on_outcome done) {
                 it.nodes[it.b]->machine().detach(0, force, std::move(done));
             });
             it.run_for(simulation::second);
@@ -284,7 +284,7 @@ void what_came_from_a_primary_that_had_left_is_known(void**) {
 void the_new_part_of_a_disk_is_no_change_of_its_own(void**) {
     story it(story::small_pair());
     auto& b = *it.nodes[it.b];
-    it.run([&](replica::on_outcome done) { b.machine().detach(0, false, std::move(done)); });
+    it.await([&](replica::on_outcome done) { b.machine().detach(0, false, std::move(done)); });
     it.write(it.a, 0, 0, 8);
     it.wait_quiet();
     auto stored = simulation::read_superblock(b.metadata_at(0));
@@ -305,12 +305,12 @@ void a_primary_that_wrote_alone_and_lost_its_disk_does_not_go_on_with_the_old_da
     story it(story::small_pair());
     auto& a = *it.nodes[it.a];
     it.handler_hangs(it.b, "before-resync-target");
-    it.run([&](replica::on_outcome done) { a.peer().invalidate_remote(0, std::move(done)); });
+    it.await([&](replica::on_outcome done) { a.peer().invalidate_remote(0, std::move(done)); });
     it.wait_called(it.b, "before-resync-target");
-    it.run([&](replica::on_outcome done) { a.peer().disconnect(true, std::move(done)); });
+    it.await([&](replica::on_outcome done) { a.peer().disconnect(true, std::move(done)); });
     it.write(it.a, 0, 0, 8, true);
     it.wait_quiet();
-    it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
+    it.await([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
     it.connect_both();
     it.run_for(5 * simulation::second);
     it.read(it.a, 0, 0, 8);
@@ -334,7 +334,7 @@ void a_source_whose_disk_hung_at_the_end_of_the_resync_has_no_changes_of_its_own
             "the block has arrived");
     a.data_disk(0).faults.hung = true;
     it.expect(it.wait_in_sync() && it.primary(it.b), "B is in sync, and promoted");
-    it.run([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
+    it.await([&](replica::on_outcome done) { a.machine().detach(0, true, std::move(done)); });
     a.data_disk(0).faults.dead = true;
     a.data_disk(0).unhang();
     it.run_for(simulation::second);
@@ -453,10 +453,10 @@ void who_is_demoted_while_suspended_by_hand_has_a_generation_only_for_marks(void
             it.wait_quiet();
         }
         a.machine().suspend_io([](const replica::outcome&) {});
-        it.run([&](replica::on_outcome done) { a.peer().disconnect(true, std::move(done)); });
+        it.await([&](replica::on_outcome done) { a.peer().disconnect(true, std::move(done)); });
         assert_int_equal(it.volume(it.a).at[only_peer].out_of_sync_kib != 0, has_written);
         it.expect(it.secondary(it.a), "A is demoted");
-        it.run([&](replica::on_outcome done) { a.machine().resume_io(std::move(done)); });
+        it.await([&](replica::on_outcome done) { a.machine().resume_io(std::move(done)); });
         it.run_for(5 * simulation::second);
         a.metadata_disk(0).write_back();
         assert_int_equal(simulation::read_superblock(a.metadata_at(0)).uuids.bitmap != 0,

@@ -76,7 +76,7 @@ struct large_pair : story {
     }
 
     void fall_behind(simulation::volume_number number) {
-        const auto detached = run([&](replica::on_outcome done) {
+        const auto detached = await([&](replica::on_outcome done) {
             nodes[b]->machine().detach(number, false, std::move(done));
         });
         expect(detached.ok, "B detaches");

@@ -31,7 +31,7 @@ struct marking_pair : story {
         return volume(side).at[only_peer].state.connection;
     }
     void a_loses_its_disk() {
-        run([&](replica::on_outcome done) {
+        await([&](replica::on_outcome done) {
             nodes[a]->machine().detach(last, true, std::move(done));
         });
     }
@@ -92,7 +92,7 @@ void what_a_target_marks_for_a_failed_write_outlasts_its_cache(void**) {
         it.write(it.a, 0, at, 8, true);
     }
     it.wait_quiet();
-    it.run([&](replica::on_outcome done) { peer.pause_sync(0, std::move(done)); });
+    it.await([&](replica::on_outcome done) { peer.pause_sync(0, std::move(done)); });
     it.connect_both();
     it.run_for(2 * second);
     it.break_writes(it.b);
@@ -100,7 +100,7 @@ void what_a_target_marks_for_a_failed_write_outlasts_its_cache(void**) {
     it.wait_quiet();
     it.run_for(second);
     it.break_writes(it.b, false);
-    it.run([&](replica::on_outcome done) { peer.resume_sync(0, std::move(done)); });
+    it.await([&](replica::on_outcome done) { peer.resume_sync(0, std::move(done)); });
     it.wait([&] { return it.volume(it.a).at[only_peer].out_of_sync_kib < 1024; }, "half is done");
     it.nodes[it.b]->crash(true);
     it.nodes[it.b]->start();
@@ -115,8 +115,8 @@ void a_frozen_target_is_not_resynced_before_it_has_sent_again_what_it_kept(void*
     auto& primary = it.nodes[it.a]->machine();
     auto source = it.nodes[it.b]->peer();
     it.a_loses_its_disk();
-    it.run([&](replica::on_outcome done) { source.pause_sync(0, std::move(done)); });
-    it.run([&](replica::on_outcome done) { primary.invalidate(0, std::move(done)); });
+    it.await([&](replica::on_outcome done) { source.pause_sync(0, std::move(done)); });
+    it.await([&](replica::on_outcome done) { primary.invalidate(0, std::move(done)); });
     it.run_for(second);
     it.nodes[it.b]->data_disk(0).faults.flush_latency = 60 * second;
     it.write(it.a, 0, 0, 512);
@@ -125,7 +125,8 @@ void a_frozen_target_is_not_resynced_before_it_has_sent_again_what_it_kept(void*
     it.nodes[it.b]->data_disk(0).faults = {};
     it.nodes[it.b]->start();
     const auto attach = [&](unsigned side, simulation::volume_number number) {
-        it.run([&](replica::on_outcome done) { it.nodes[side]->attach(number, std::move(done)); });
+        it.await(
+            [&](replica::on_outcome done) { it.nodes[side]->attach(number, std::move(done)); });
     };
     attach(it.b, 0);
     it.connect_both();

@@ -1,5 +1,5 @@
 // What waits for what, and what does not: writes and the peer's flushes, asks and their answers.
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 
 // Last: it makes a macro of the name fail.
 #include "unit/cmocka.hpp"
@@ -11,8 +11,8 @@ namespace {
 
 constexpr instant slow_flush = second;
 
-struct pair : world {
-    explicit pair(const node_settings& settings) : world(1, settings) {
+struct pair : pair_world {
+    explicit pair(const node_settings& settings) : pair_world(1, settings) {
         for (auto& each : nodes) {
             create_metadata_in_sync(each->metadata_at(0), 0x1234567812345678U);
             each->start();
@@ -50,7 +50,7 @@ node_settings settings_of(options::protocol protocol) {
 void expect_good(pair& it) {
     it.nodes[1]->data_disk(0).faults.flush_latency = 0;
     assert_true(it.wait_in_sync());
-    it.check_converged();
+    it.settle();
     assert_string_equal(it.failure().c_str(), "");
 }
 
@@ -203,7 +203,7 @@ void the_requests_of_a_long_resync_stay_large(void**) {
     settings.disk.c_max_rate_kib = 1U << 20U;
     settings.checksum_blocks_min = UINT32_MAX; // or no range would be written
     pair it(settings);
-    assert_true(it.run([&](replica::on_outcome done) {
+    assert_true(it.await([&](replica::on_outcome done) {
                       it.nodes[1]->machine().invalidate(0, std::move(done));
                   }).ok);
     assert_true(it.run_until([&] { return !it.is_in_sync(); }));

@@ -68,7 +68,7 @@ void a_chain_of_volumes_syncs_one_after_the_other(void**) {
     it.check(paused_after(it, 0, 1) && paused_after(it, 0, 2), "with the flag of resync-after");
     it.check(it.status(1, 1).waiting_for == "the resync of minor 0 goes first (resync-after)",
              "and says for what");
-    const auto refused = it.run(
+    const auto refused = it.await(
         [&](replica::on_outcome done) { it.nodes[0]->peer().resume_sync(1, std::move(done)); });
     assert_int_equal(refused.code, 156);
     it.wait([&] { return it.status(1, 0).state.disk == state::disk::up_to_date; },

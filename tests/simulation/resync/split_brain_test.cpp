@@ -5,7 +5,7 @@
 #include <array>
 #include <cstdlib>
 
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 
 // Last: it makes a macro of the name fail.
 #include "unit/cmocka.hpp"
@@ -30,8 +30,8 @@ simulation::node_settings settings_with(after_split_brain zero, after_split_brai
 constexpr std::uint64_t block_sectors = 8;
 
 // Node A was Primary when the two were parted; then B was promoted, and both wrote.
-struct parted_pair : simulation::world {
-    explicit parted_pair(const simulation::node_settings& settings) : world(1, settings) {
+struct parted_pair : simulation::pair_world {
+    explicit parted_pair(const simulation::node_settings& settings) : pair_world(1, settings) {
         for (auto& each : nodes) {
             for (replica::volume_number number = 0; number < settings.volumes; ++number) {
                 simulation::create_metadata(each->metadata_at(number));

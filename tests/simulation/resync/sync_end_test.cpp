@@ -203,7 +203,7 @@ void a_source_that_lost_its_cache_does_not_overwrite_who_has_stayed(void**) {
 
 void a_source_that_has_stayed_is_not_overwritten_by_a_primary_that_crashed(void**) {
     story it(story::small_pair());
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[story::a]->machine().invalidate(0, std::move(done));
     });
     it.wait([&] { return it.disk_of(story::a) == disk::inconsistent; }, "A is the target");
@@ -239,7 +239,7 @@ void a_write_that_fails_on_a_source_is_on_the_disk_that_counts_after_the_resync(
     it.nodes[story::b]->data_disk(0).unhang();
     it.wait_quiet();
     assert_true(it.disk_of(story::a) == disk::inconsistent);
-    assert_string_equal(it.missing_on(story::b, 0).c_str(), "");
+    assert_string_equal(missing_on(it, story::b, 0).c_str(), "");
 }
 
 // No bitmaps are exchanged for a part that is new: the target knows nothing of the other marks.
@@ -255,7 +255,7 @@ void a_target_that_has_only_got_the_new_part_is_not_the_next_source(void**) {
     it.wait_quiet();
     it.nodes[story::a]->grow_device(0, 24576);
     it.nodes[story::b]->grow_device(0, 24576);
-    const auto resized = it.run([&](replica::on_outcome done) {
+    const auto resized = it.await([&](replica::on_outcome done) {
         it.nodes[story::a]->machine().resize(0, it.nodes[story::a]->properties_now(0), {},
                                              std::move(done));
     });
@@ -274,7 +274,7 @@ void a_target_that_crashed_as_primary_keeps_what_only_it_had_flushed(void**) {
     auto settings = story::small_pair();
     settings.net.protocol = options::protocol::a;
     story it(settings);
-    it.run([&](replica::on_outcome done) {
+    it.await([&](replica::on_outcome done) {
         it.nodes[story::a]->machine().invalidate(0, std::move(done));
     });
     it.wait([&] { return it.disk_of(story::a) == disk::inconsistent; }, "A is the target");
@@ -350,7 +350,7 @@ void a_late_refusal_of_an_earlier_resync_does_not_leave_the_source_waiting(void*
     };
     it.net.faults.data_cut_from[it.b] = true;
     it.run_for(20 * simulation::millisecond);
-    it.run([&](replica::on_outcome done) { source.machine().detach(0, true, std::move(done)); });
+    it.await([&](replica::on_outcome done) { source.machine().detach(0, true, std::move(done)); });
     it.net.faults.data_cut_from[it.b] = false;
     it.wait([&] { return !late.empty(); }, "A refuses");
     it.expect(it.attach(it.a), "A has its disk again");
@@ -442,7 +442,7 @@ void a_source_that_loses_its_disk_at_the_end_believes_its_target(void**) {
     for (simulation::instant after = 0; after < 4'000'000; after += 100'000) {
         story it(story::small_pair());
         const auto detach = [&](unsigned side) {
-            it.run([&](replica::on_outcome done) {
+            it.await([&](replica::on_outcome done) {
                 it.nodes[side]->machine().detach(0, true, std::move(done));
             });
         };

@@ -33,7 +33,7 @@ struct fenced_pair : story {
         expect(frozen() && !quiet(), "the write is held");
     }
     void resume_io() {
-        run([this](replica::on_outcome done) { nodes[a]->machine().resume_io(std::move(done)); });
+        await([this](replica::on_outcome done) { nodes[a]->machine().resume_io(std::move(done)); });
     }
     bool asked_for(const char* verb, const char* reason) {
         const auto& call = last_call(a);

@@ -18,7 +18,7 @@ struct growing : pair_story {
         nodes[1]->grow_device(0, sectors);
     }
     replica::outcome resize(unsigned side, replica::resize_arguments arguments = {}) {
-        return run([&](replica::on_outcome done) {
+        return await([&](replica::on_outcome done) {
             nodes[side]->machine().resize(0, nodes[side]->properties_now(0), arguments,
                                           std::move(done));
         });

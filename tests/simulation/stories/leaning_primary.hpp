@@ -21,7 +21,7 @@ struct leaning_primary : story {
         : story(settings_with(wanted, policy)) {}
 
     void lose_disk() {
-        run([&](replica::on_outcome done) {
+        await([&](replica::on_outcome done) {
             nodes[a]->machine().detach(0, false, std::move(done));
         });
         expect(disk_of(a) == state::disk::diskless, "A has no disk");

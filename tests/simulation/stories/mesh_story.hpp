@@ -2,6 +2,7 @@
 #pragma once
 
 #include "kernel/replica/api/timers.hpp"
+#include "simulation/world/checks.hpp"
 #include "simulation/world/mesh_world.hpp"
 
 // Last: it makes a macro of the name fail.
@@ -115,7 +116,7 @@ struct mesh_story : mesh_world {
     }
 
     fate write(unsigned id, std::uint64_t block = 0) {
-        const auto before = errors;
+        const auto before = errors();
         submit(id, 0, operation::write, block * 8, 8, true);
         calm_down();
         if (nodes[id]->requests_open() != 0) {

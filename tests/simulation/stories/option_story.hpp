@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "kernel/wire/stream.hpp"
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 
 // Last: it makes a macro of the name fail.
 #include "unit/cmocka.hpp"
@@ -28,7 +28,7 @@ inline node_settings small_pair() {
 // Counts the packets that the nodes send on their data connections, by command.
 class packet_tap {
 public:
-    explicit packet_tap(world& of) : of_(of) {
+    explicit packet_tap(pair_world& of) : of_(of) {
         of.net.tamper = [this](unsigned side, replica::channel which, auto& bytes) {
             if (which == replica::channel::data) {
                 look(side, bytes);
@@ -83,14 +83,14 @@ private:
         }
     }
 
-    world& of_;
+    pair_world& of_;
     std::array<wire::packet_stream, 2> streams_{wire::packet_stream(wire::socket_kind::data),
                                                 wire::packet_stream(wire::socket_kind::data)};
 };
 
-struct story : world {
+struct story : pair_world {
     explicit story(const node_settings& settings = small_pair(), std::uint64_t seed = 1)
-        : world(seed, settings) {
+        : pair_world(seed, settings) {
         for (auto& each : nodes) {
             each->on_log = [this](unsigned from, std::string_view text) {
                 log[from] += std::string(text) + "\n";
@@ -122,8 +122,7 @@ struct story : world {
 
     void check(bool condition, const char* what) const {
         if (!condition || !failure().empty()) {
-            print_message("not so: %s %s\nA: %s\nB: %s\n", what, failure().c_str(),
-                          describe(0).c_str(), describe(1).c_str());
+            print_message("not so: %s %s%s\n", what, failure().c_str(), describe().c_str());
             fail_msg("see above");
         }
     }
@@ -156,7 +155,7 @@ struct story : world {
     // Both disks are said to be equal, which they are.
     void up_without_sync() {
         up();
-        const auto said = run([this](replica::on_outcome done) {
+        const auto said = await([this](replica::on_outcome done) {
             nodes[0]->machine().new_current_uuid(0, true, std::move(done));
         });
         check(said.ok && wait_in_sync(), "the first sync is skipped");
@@ -168,7 +167,7 @@ struct story : world {
     }
     void converge() {
         check(wait_in_sync(), "in sync again");
-        check_converged();
+        settle();
         check(true, "converged");
     }
     // One after the other, each waited for, over the first `range` sectors.

@@ -4,7 +4,7 @@
 
 #include <cstdlib>
 
-#include "simulation/world/world.hpp"
+#include "simulation/world/pair_world.hpp"
 
 // Last: it makes a macro of the name fail.
 #include "unit/cmocka.hpp"
@@ -19,10 +19,10 @@ inline node_settings small_pair(std::uint64_t device_sectors = 16384) {
 }
 
 // Where a story goes wrong it says what was not so, and how both nodes are.
-class pair_story : public world {
+class pair_story : public pair_world {
 public:
     explicit pair_story(const node_settings& settings = small_pair(), std::uint64_t seed = 1)
-        : world(seed, settings) {
+        : pair_world(seed, settings) {
         verbose = std::getenv("SIMULATION_VERBOSE") != nullptr;
         for (auto& each : nodes) {
             for (volume_number number = 0; number < settings.volumes; ++number) {
@@ -36,8 +36,8 @@ public:
         if (failure().empty() && condition) {
             return;
         }
-        print_message("%s%s\nA: %s\nB: %s\n", failure().empty() ? "not so: " : failure().c_str(),
-                      failure().empty() ? what : "", describe(0).c_str(), describe(1).c_str());
+        print_message("%s%s%s\n", failure().empty() ? "not so: " : failure().c_str(),
+                      failure().empty() ? what : "", describe().c_str());
         fail_msg("see above");
     }
     void expect_within(const std::function<bool()>& condition, const char* what,
@@ -99,7 +99,7 @@ public:
     }
     void converge() {
         expect(wait_in_sync(), "in sync again");
-        check_converged();
+        settle();
         expect(true, "");
     }
     // Every sector of both disks, not only those that were written.

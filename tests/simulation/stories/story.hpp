@@ -5,14 +5,15 @@
 #include <string>
 #include <vector>
 
-#include "simulation/world/world.hpp"
+#include "simulation/world/checks.hpp"
+#include "simulation/world/pair_world.hpp"
 
 // Last: it makes a macro of the name fail.
 #include "unit/cmocka.hpp"
 
 namespace lockstep::simulation {
 
-struct story : world {
+struct story : pair_world {
     static constexpr unsigned a = 0;
     static constexpr unsigned b = 1;
 
@@ -23,7 +24,7 @@ struct story : world {
         return settings;
     }
 
-    explicit story(const node_settings& settings) : world(1, settings) {
+    explicit story(const node_settings& settings) : pair_world(1, settings) {
         verbose = std::getenv("SIMULATION_VERBOSE") != nullptr;
         for (auto& each : nodes) {
             for (volume_number number = 0; number < settings.volumes; ++number) {
@@ -39,8 +40,7 @@ struct story : world {
 
     void expect(bool condition, const char* what) {
         if (!failure().empty() || !condition) {
-            print_message("not so: %s\n%s\nA: %s\nB: %s\n", what, failure().c_str(),
-                          describe(a).c_str(), describe(b).c_str());
+            print_message("not so: %s\n%s%s\n", what, failure().c_str(), describe().c_str());
             fail_msg("see above");
         }
     }
@@ -86,7 +86,7 @@ struct story : world {
     }
     void converge() {
         expect(wait_in_sync(), "in sync again");
-        check_converged();
+        settle();
         expect(true, "both replicas hold what was acknowledged");
     }
 };

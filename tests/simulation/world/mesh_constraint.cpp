@@ -26,7 +26,7 @@ mesh_constraint::mesh_constraint(mesh_world& world) : world_(world), permitted_(
         };
     }
     if (world.settings.fencing == options::fencing::resource_and_stonith) {
-        world.on_written = [this](unsigned id) { check_write(id); };
+        world.on_acknowledged = [this](unsigned id, const client_request&) { check_write(id); };
     }
 }
 
@@ -50,8 +50,8 @@ void mesh_constraint::check_write(unsigned id) {
                                     return each.state.disk == state::disk::up_to_date;
                                 }) &&
             world_.peer(other, id).state_of(0).connection < state::connection::wf_report_params) {
-            world_.fail(fmt::format("node {} writes, and node {} is neither connected nor fenced",
-                                    id, other));
+            world_.fail_with(fmt::format(
+                "node {} writes, and node {} is neither connected nor fenced", id, other));
         }
     }
 }

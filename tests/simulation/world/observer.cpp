@@ -1,4 +1,5 @@
 #include "observer.hpp"
+#include "checks.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -51,7 +52,7 @@ bool observer::explains_split_brain() const {
 
 bool observer::holds_all(unsigned side) const {
     for (volume_number number = 0; number < settings_.node.volumes; ++number) {
-        if (!world_.missing_on(side, number).empty()) {
+        if (!missing_on(world_, side, number).empty()) {
             return false;
         }
     }
@@ -336,7 +337,7 @@ void observer::judge_promotion(unsigned side) {
     // What is known of nodes says that something may be missing; the disk says whether it is.
     if (const std::string missing = missing_writes(side); !missing.empty()) {
         world_.fail_with(fmt::format("node {} became Primary though writes are missing there: {}",
-                                     side == 0 ? 'A' : 'B', missing));
+                                     side, missing));
         return;
     }
     stale_[side] = false;
@@ -355,7 +356,7 @@ std::string observer::missing_writes(unsigned side) const {
         }
         const auto disk = at(side).state(number).disk;
         std::string missing = disk == state::disk::up_to_date
-                                  ? world_.missing_on(side, number)
+                                  ? missing_on(world_, side, number)
                                   : fmt::format("the disk is {}", state::name(disk));
         if (!missing.empty()) {
             return fmt::format("volume {}: {}", number, missing);

@@ -7,14 +7,14 @@
 #include <set>
 #include <string>
 
+#include "pair_world.hpp"
 #include "simulation/random/history_settings.hpp"
-#include "world.hpp"
 
 namespace lockstep::simulation {
 
 class observer {
 public:
-    observer(world& in, const history_settings& settings) : world_(in), settings_(settings) {}
+    observer(pair_world& in, const history_settings& settings) : world_(in), settings_(settings) {}
 
     // Called at each change of a state.
     void look();
@@ -96,7 +96,7 @@ private:
     std::string missing_writes(unsigned side) const;
     node& at(unsigned side) const { return *world_.nodes[side]; }
 
-    world& world_;
+    pair_world& world_;
     const history_settings& settings_;
     std::array<bool, 2> stale_{};
     // Its cache was lost while the other node had everything; until they are in sync again.

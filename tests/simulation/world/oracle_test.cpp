@@ -97,7 +97,7 @@ void not_after_the_survivor_was_told_that_its_data_count(void**) {
     pair.seen.now_excluded(story::a, true);
     pair.come_back(story::a);
     pair.run_until([&] { return pair.is_in_sync(); });
-    pair.check_converged();
+    pair.settle();
     assert_non_null(std::strstr(pair.failure().c_str(), "was overwritten"));
 }
 
@@ -174,7 +174,7 @@ void no_node_has_all_where_volumes_are_good_on_different_nodes(void**) {
     settings.net.protocol = options::protocol::a;
     settings.volumes = 2;
     observed pair(settings);
-    const auto detached = pair.run([&](replica::on_outcome done) {
+    const auto detached = pair.await([&](replica::on_outcome done) {
         pair.nodes[story::a]->machine().detach(1, false, std::move(done));
     });
     pair.expect(detached.ok, "A works with B's disk for volume 1");
@@ -259,7 +259,7 @@ void a_primary_that_lost_power_counts_again_for_a_node_without_a_disk(void**) {
         if (promoted_before) {
             pair.expect(pair.primary(story::b), "B in A's place");
         }
-        pair.run([&](replica::on_outcome done) {
+        pair.await([&](replica::on_outcome done) {
             pair.nodes[story::b]->machine().detach(0, true, std::move(done));
         });
         pair.come_back(story::a);
@@ -282,7 +282,7 @@ void who_was_left_by_a_suspended_primary_may_lack_something(void**) {
     observed pair(settings);
     pair.net.faults.cut_from[story::a] = true;
     pair.write_blocks(story::a, 1);
-    pair.run([&](replica::on_outcome done) {
+    pair.await([&](replica::on_outcome done) {
         pair.nodes[story::a]->machine().suspend_io(std::move(done));
     });
     pair.wait(
@@ -291,7 +291,7 @@ void who_was_left_by_a_suspended_primary_may_lack_something(void**) {
         },
         "A has lost the link");
     pair.expect(pair.secondary(story::a), "A is demoted");
-    assert_string_not_equal(pair.missing_on(story::b, 0).c_str(), "");
+    assert_string_not_equal(missing_on(pair, story::b, 0).c_str(), "");
     assert_false(pair.seen.has_all(story::b));
 }
 
@@ -305,12 +305,12 @@ void who_was_allowed_to_detach_may_lack_something_before_he_knows(void**) {
     pair.wait([&] { return pair.peer_disk_of(story::a) == state::disk::failed; }, "A has agreed");
     assert_int_equal(pair.disk_of(story::b), state::disk::up_to_date);
     pair.write_blocks(story::a, 1);
-    assert_string_not_equal(pair.missing_on(story::b, 0).c_str(), "");
+    assert_string_not_equal(missing_on(pair, story::b, 0).c_str(), "");
     assert_false(pair.seen.has_all(story::b));
     pair.break_writes(story::a);
     pair.write(story::a, 0, block_sectors, block_sectors);
     pair.wait([&] { return pair.disk_of(story::a) < state::disk::inconsistent; }, "A's disk fails");
-    assert_string_equal(pair.missing_on(story::b, 0).c_str(), "");
+    assert_string_equal(missing_on(pair, story::b, 0).c_str(), "");
 }
 
 // Its source has yet to hear of the end, and so is not in sync by its own word.
@@ -362,7 +362,7 @@ void who_lost_power_lacks_what_its_primary_has_flushed_elsewhere(void**) {
     settings.net.protocol = options::protocol::a;
     settings.volumes = 2;
     observed pair(settings);
-    pair.run([&](replica::on_outcome done) {
+    pair.await([&](replica::on_outcome done) {
         pair.nodes[story::a]->machine().detach(1, false, std::move(done));
     });
     pair.write_blocks(story::a, 1);
@@ -376,7 +376,7 @@ void force_onto_a_stale_peer_gives_up_what_was_written(void**) {
     for (const bool is_forced : {true, false}) {
         observed pair;
         pair.expect(pair.secondary(story::a), "nobody is Primary");
-        pair.run([&](replica::on_outcome done) {
+        pair.await([&](replica::on_outcome done) {
             pair.nodes[story::b]->machine().detach(0, false, std::move(done));
         });
         pair.seen.now_stale(story::a);

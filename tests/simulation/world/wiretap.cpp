@@ -14,7 +14,7 @@ wiretap::wiretap(mesh_world& in, unsigned tested, unsigned stand_in)
 void wiretap::deliver(const packet& made, channel by) {
     if (world_.nodes[tested_]->receive(
             by, made.bytes, *world_.engine(tested_).find_peer(stand_in_)) != made.bytes.size()) {
-        world_.fail("the tested node does not read");
+        world_.fail_with("the tested node does not read");
     }
 }
 
