@@ -66,6 +66,10 @@ static std::string_view most_urgent_reason(const volume& device) {
     if (device.state.suspended()) {
         return suspension_reason(device, node_of(device).fencing.handler_runs());
     }
+    if (node_of(device).forwarding.is_stalled()) {
+        return "waiting for the other Primary, which carries out this node's requests; its status "
+               "says why";
+    }
     if (led_set(device).announced().in_step != 0 && service_of(device) == service::waits) {
         return "waiting for the other nodes to store the new replica set";
     }

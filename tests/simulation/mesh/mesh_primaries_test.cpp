@@ -137,6 +137,20 @@ void the_survivor_fences_the_lost_leader_first(void**) {
     serves(it, 1);
 }
 
+void a_second_primary_says_that_it_waits_for_the_first(void**) {
+    mesh_story it(shared(hosts(3)));
+    const auto reason = [&it] { return it.nodes[2]->status().volumes[0].waiting_for; };
+    assert_done(it.promote(2));
+    assert_done(it.await([&](const auto& done) { it.engine(0).suspend_io(done); }));
+    load(it, 2);
+    assert_string_equal(reason().c_str(), "");
+    it.calm_down();
+    assert_true(reason().starts_with("waiting for the other Primary"));
+    assert_done(it.await([&](const auto& done) { it.engine(0).resume_io(done); }));
+    serves(it, 2);
+    assert_string_equal(reason().c_str(), "");
+}
+
 } // namespace
 
 int main() {
@@ -146,6 +160,7 @@ int main() {
         cmocka_unit_test(a_primary_without_its_leader_follows_on_no_quorum),
         cmocka_unit_test(a_primary_does_not_continue_on_a_disk_that_lacks_its_writes),
         cmocka_unit_test(the_survivor_fences_the_lost_leader_first),
+        cmocka_unit_test(a_second_primary_says_that_it_waits_for_the_first),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -47,6 +47,15 @@ void forwarding_queue::send(peer& leader, io_request& request) {
                                            request.may_unmap});
 }
 
+void forwarding_queue::add(io_request& request) {
+    progress_at_ = is_idle() ? resource_.now() : progress_at_;
+    waiting_.push(request);
+}
+
+bool forwarding_queue::is_stalled() const {
+    return !is_idle() && resource_.now() > progress_at_ + seconds(1);
+}
+
 void forwarding_queue::take_back_sent() {
     for (const sent_request& each : sent_) {
         waiting_.push(*each.request);
@@ -61,6 +70,7 @@ io_request* forwarding_queue::take_sent(std::uint64_t id) {
     }
     io_request* const request = found->request;
     sent_.erase(found);
+    progress_at_ = resource_.now();
     return request;
 }
 

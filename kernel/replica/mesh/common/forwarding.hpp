@@ -29,11 +29,13 @@ class forwarding_queue {
 public:
     explicit forwarding_queue(machinery& resource) : resource_(resource) {}
 
-    void add(io_request& request) { waiting_.push(request); }
+    void add(io_request& request);
     // Sends, fails or submits the waiting requests.
     void drive();
     void fail_all();
     bool is_idle() const { return waiting_.empty() && sent_.empty(); }
+    // Requests are open, and the leader has answered none for a second.
+    bool is_stalled() const;
 
     void grant_received(peer_volume& sender, const wire::forward_grant& grant);
     void forget_grant(const peer_volume& peer_device) { grants_[peer_device].reset(); }
@@ -60,6 +62,7 @@ private:
     io_queue waiting_;
     std::vector<sent_request> sent_;
     std::uint64_t last_id_ = 0;
+    instant progress_at_ = 0; // the last answer, or the first request after an idle time
     // The candidacy ID of the leader, and the serial of the link, to which those were sent.
     std::pair<std::uint64_t, std::uint64_t> sent_to_;
 };
