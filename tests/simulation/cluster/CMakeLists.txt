@@ -1,8 +1,8 @@
-# Clusters: the pair's engines with the daemons of three to five nodes.
+# Clusters: the engines of a pair or a mesh, with the daemons of three to five nodes.
 add_library(simulation_cluster STATIC cluster.cpp cluster_absence.cpp cluster_faults.cpp cluster_growth.cpp
             cluster_history.cpp daemon_process.cpp engine_events.cpp node_programs.cpp node_services.cpp
-            mesh_cluster.cpp mesh_cluster_history.cpp mesh_daemon.cpp partial_failures.cpp simulated_probes.cpp
-            testbed.cpp witness.cpp)
+            cluster_setup.cpp mesh_cluster_history.cpp partial_failures.cpp simulated_probes.cpp
+            witness.cpp)
 target_link_libraries(simulation_cluster PUBLIC simulation_world arbiter_group agent_drbdsetup daemon_arbiter
                       agent_daemon_client daemon_engines agent_status daemon_resources daemon_supervision kernel_control
                       kernel_control_binding)

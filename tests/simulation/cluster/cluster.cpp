@@ -13,8 +13,8 @@ constexpr instant return_noticed_within = 500 * millisecond;
 
 } // namespace
 
-cluster::cluster(std::uint64_t seed, const cluster_settings& settings)
-    : engines(seed, settings.node), settings_(settings), daemons_(seed, settings.nodes) {
+cluster::cluster(world& of, std::uint64_t seed, const cluster_settings& settings)
+    : engines(of), settings_(settings), daemons_(seed, settings.nodes) {
     found();
     for (node_id id = 1; id <= settings_.nodes; ++id) {
         machines_[id] = {};
@@ -25,14 +25,12 @@ cluster::cluster(std::uint64_t seed, const cluster_settings& settings)
         daemons_.at(id).around = this;
         at(id).started();
     }
-    for (unsigned side = 0; side < 2; ++side) {
-        for (volume_number number = 0; number < settings_.node.volumes; ++number) {
-            create_metadata_in_sync(engines.nodes[side]->metadata_at(number), 0x1234567812345678U);
+    engines.on_event = [this] { after_event(); };
+    for (node_id id = 1; has_engine(id); ++id) {
+        if (!engine_up(id)) {
+            start_engine(id);
         }
     }
-    engines.on_event = [this] { after_event(); };
-    start_engine(1);
-    start_engine(2);
 }
 
 cluster::~cluster() {
@@ -55,9 +53,11 @@ void cluster::found() {
     }
     book.propose_cluster(arbiter::set_nodes{all});
     daemons_.settle();
-    for (const arbiter::change& each :
-         {arbiter::change(arbiter::create_resource{7}), arbiter::change(arbiter::found_set{1}),
-          arbiter::change(arbiter::join_set{2})}) {
+    std::vector<arbiter::change> changes{arbiter::create_resource{7}};
+    if (engines.size() == 2) { // the Primary of a mesh reports the disks in sync itself
+        changes.insert(changes.end(), {arbiter::found_set{1}, arbiter::join_set{2}});
+    }
+    for (const arbiter::change& each : changes) {
         book.propose(daemon_process::resource, each);
         daemons_.settle();
     }
@@ -76,16 +76,31 @@ arbiter::resource_arbiter::reason cluster::waits_for(node_id id) {
 
 void cluster::start_engine(node_id id) {
     node& its = *engines.nodes[id - 1];
-    its.start();
-    for (volume_number number = 0; number < settings_.node.volumes; ++number) {
+    engines.start_engine(id - 1);
+    for (volume_number number = 0; number < engines.volumes() && engines.has_disk(id - 1);
+         ++number) {
         its.attach(number, [](const replica::outcome&) {});
     }
-    engines.events.after(engines.random.below(50 * millisecond),
-                         [&its, incarnation = its.incarnation()] {
-                             if (its.alive() && its.incarnation() == incarnation) {
-                                 its.connect();
-                             }
-                         });
+    connect_soon(id, its.incarnation());
+}
+
+// A mesh refuses to connect during an attach, and `drbdadm up` waits for the attach anyway.
+void cluster::connect_soon(node_id id, std::uint64_t incarnation) {
+    engines.events.after(engines.random.below(50 * millisecond), [this, id, incarnation] {
+        const node& its = *engines.nodes[id - 1];
+        if (!its.alive() || its.incarnation() != incarnation) {
+            return;
+        }
+        if (engines.size() > 2 && its.state().disk == state::disk::attaching) {
+            connect_soon(id, incarnation);
+            return;
+        }
+        for (unsigned other = 0; other < engines.size(); ++other) {
+            if (other != its.side()) {
+                engines.connect(its.side(), other);
+            }
+        }
+    });
 }
 
 void cluster::start_daemon(node_id id) {
@@ -108,7 +123,7 @@ void cluster::replace_engine(node_id id) {
 }
 
 void cluster::kill_daemon(node_id id, bool with_state) {
-    if (has_disk(id)) {
+    if (has_engine(id)) {
         engines.say(id - 1, "THE DAEMON IS KILLED");
     }
     daemon_ends(id, with_state);
@@ -126,12 +141,13 @@ void cluster::power_off(node_id id, bool with_state) {
     if (!its.powered) {
         return;
     }
-    if (has_disk(id)) {
+    if (has_engine(id)) {
         engines.say(id - 1, "LOSES POWER");
         if (on_power_loss) {
             on_power_loss(id);
         }
     }
+    ++power_losses_;
     its.powered = false;
     its.still = false;
     ++its.boot;
@@ -144,7 +160,7 @@ void cluster::power_off(node_id id, bool with_state) {
     if (engine_up(id)) {
         engines.nodes[id - 1]->crash(engines.random.percent(30));
         at(id).engine_ended();
-    } else if (has_disk(id)) {
+    } else if (has_engine(id)) {
         engines.nodes[id - 1]->lose_cache();
     }
 }
@@ -157,9 +173,40 @@ void cluster::power_on(node_id id) {
     its.powered = true;
     network_changes(return_noticed_within);
     start_daemon(id);
-    if (has_disk(id)) {
+    if (has_engine(id)) {
         start_engine(id);
     }
+}
+
+void cluster::mend(node_id id) {
+    power_on(id);
+    if (stands_still(id)) {
+        return;
+    }
+    if (!daemon_up(id)) {
+        start_daemon(id);
+    }
+    if (has_engine(id)) {
+        if (!engine_up(id)) {
+            start_engine(id);
+        }
+        attach_lost_disk(id);
+    }
+}
+
+void cluster::attach_lost_disk(node_id id) {
+    node& its = *engines.nodes[id - 1];
+    its.data_disk(0).faults.dead = false;
+    if (its.alive() && engines.has_disk(id - 1) && its.state().disk == state::disk::diskless &&
+        its.data_disk(0).under_way() == 0) {
+        its.attach(0, [](const replica::outcome&) {});
+    }
+}
+
+faults::machines cluster::machines() {
+    return {.power_off = [this](unsigned id) { power_off(id + 1); },
+            .power_on = [this](unsigned id) { power_on(id + 1); },
+            .kill_engine = [this](unsigned id) { kill_engine(id + 1); }};
 }
 
 void cluster::stand_still(node_id id, instant time) {
@@ -169,7 +216,7 @@ void cluster::stand_still(node_id id, instant time) {
     }
     its.still = true;
     daemons_.pause(id, true);
-    if (has_disk(id)) {
+    if (has_engine(id)) {
         engines.say(id - 1, "STANDS STILL");
         engines.nodes[id - 1]->stand_still(time);
     }
@@ -185,7 +232,7 @@ void cluster::stand_still(node_id id, instant time) {
 void cluster::go_on(node_id id) {
     machines_.at(id).still = false;
     daemons_.pause(id, false);
-    if (has_disk(id)) {
+    if (has_engine(id)) {
         engines.say(id - 1, "GOES ON");
     }
     at(id).pause(false);
@@ -290,7 +337,7 @@ void cluster::fence(node_id id, node_id which) {
 }
 
 void cluster::set_timer(node_id id, arbiter::instant when) {
-    if (!has_disk(id) || std::exchange(machines_.at(id).alarm, when) == when ||
+    if (!has_engine(id) || std::exchange(machines_.at(id).alarm, when) == when ||
         when == arbiter::never) {
         return;
     }
@@ -311,7 +358,7 @@ void cluster::committed(node_id id, const arbiter::resource_record& record) {
                        record.primary.value_or(0), fmt::join(record.in_sync, " "));
         }
     }
-    if (has_disk(id)) {
+    if (has_engine(id)) {
         at(id).committed();
     }
 }
@@ -341,7 +388,7 @@ std::string cluster::describe() {
         fmt::format("record {}.{}: primary {}, in sync {}", record_.at.view, record_.at.counter,
                     record_.primary.value_or(0), fmt::join(record_.in_sync, " "));
     text += engines.describe();
-    for (node_id id = 1; id <= 2; ++id) {
+    for (node_id id = 1; has_engine(id); ++id) {
         text += fmt::format("\n    the daemon of node {} {}", id - 1,
                             daemon_up(id) ? "says: " + at(id).explain().why : "is down");
     }

@@ -1,8 +1,8 @@
-// A cluster in virtual time: two nodes with engines and disks, and daemons on these and on one to
-// three others. The engines are kernel/replica, the daemons daemon/arbiter; both run from one queue
-// of events and one seed. The replication link and corosync's network fail independently.
+// A cluster in virtual time: the engines of a world, and daemons on their nodes and perhaps on
+// others. The engines are kernel/replica and the daemons daemon/arbiter; both run from one queue of
+// events. The replication links and corosync's network fail independently.
 //
-// Nodes have corosync's numbers, from 1; the engine of node N is side N - 1 of the world.
+// Nodes have corosync's numbers, from 1. The engine of node N is node N - 1 of the world.
 #pragma once
 
 #include <functional>
@@ -11,7 +11,7 @@
 #include <string>
 
 #include "simulation/cluster/daemon_process.hpp"
-#include "simulation/world/pair_world.hpp"
+#include "simulation/world/faults.hpp"
 #include "unit/arbiter/group.hpp"
 
 namespace lockstep::simulation {
@@ -20,26 +20,28 @@ using arbiter::node_id;
 using arbiter::node_set;
 
 struct cluster_settings {
-    node_settings node;
     daemon_settings daemon;
     node_id nodes = 3;
 };
 
 class cluster final : public arbiter::test::surroundings {
 public:
-    // The record is there, both disks are in sync, and all runs.
-    cluster(std::uint64_t seed, const cluster_settings& settings);
+    // Creates the record, and starts the daemons and the engines that do not run yet.
+    cluster(world& of, std::uint64_t seed, const cluster_settings& settings);
     ~cluster() override;
 
-    pair_world engines;
+    world& engines;
 
     // --- nodes ---
     node_id size() const { return settings_.nodes; }
-    static bool has_disk(node_id id) { return id <= 2; }
-    bool engine_up(node_id id) const { return has_disk(id) && engines.nodes[id - 1]->alive(); }
+    bool has_engine(node_id id) const { return id <= engines.size(); }
+    bool engine_up(node_id id) const { return has_engine(id) && engines.nodes[id - 1]->alive(); }
+    // Null: the node only votes.
+    node* engine(node_id id) { return has_engine(id) ? engines.nodes[id - 1].get() : nullptr; }
     bool daemon_up(node_id id) { return daemons_.at(id).up(); }
     bool is_primary(node_id id) const;
     bool is_powered(node_id id) const { return machines_.at(id).powered; }
+    std::uint64_t power_losses() const { return power_losses_; }
     bool stands_still(node_id id) const { return machines_.at(id).still; }
 
     void start_engine(node_id id); // and `drbdadm up`
@@ -55,6 +57,10 @@ public:
     void hang_system_disk(node_id id, bool hangs) { daemons_.hang_disk(id, hangs); }
     void power_off(node_id id, bool with_state = true);
     void power_on(node_id id); // boots, and all of it starts
+    // Starts whatever does not run on the node, and attaches a disk that the engine has lost.
+    void mend(node_id id);
+    void attach_lost_disk(node_id id);
+    faults::machines machines();
     // Nothing happens on the node for so long, its clock apart.
     void stand_still(node_id id, instant time);
     // A majority of the others would still know what was promised.
@@ -101,6 +107,7 @@ private:
     void delivered(node_id at, node_id from, const arbiter::message& what) override;
 
     void found();
+    void connect_soon(node_id id, std::uint64_t incarnation);
     void daemon_ends(node_id id, bool with_state);
     void network_changes(instant noticed_within);
     void notice(node_id id, instant when);
@@ -113,6 +120,7 @@ private:
     std::map<node_id, machine> machines_;
     std::vector<std::unique_ptr<daemon_process>> processes_; // from node 1 on
     arbiter::resource_record record_;
+    std::uint64_t power_losses_ = 0;
     bool work_due_ = false;
 };
 

@@ -28,7 +28,7 @@ std::map<node_id, unsigned> cluster_history::send_some_away() {
             cluster_.power_off(id);
         }
     } else {
-        cluster_.engines.net.faults.cut = cluster::has_disk(first);
+        world_.net.faults.cut = cluster_.has_engine(first);
         cluster_.split(away);
     }
     return away;
@@ -55,16 +55,15 @@ bool cluster_history::has_data_without(const std::map<node_id, unsigned>& away) 
 // All was in sync, and at rest.
 void cluster_history::go_on_without_some() {
     const auto away = send_some_away();
-    const instant limit = cluster_.engines.events.now() + served_within;
+    const instant limit = world_.events.now() + served_within;
     bool is_served = false;
     pause(5 * second); // what it means is noticed at some time
-    while (going_on() && !is_served && has_data_without(away) &&
-           cluster_.engines.events.now() < limit) {
+    while (going_on() && !is_served && has_data_without(away) && world_.events.now() < limit) {
         const node_id at = who_serves(away);
         if (at != 0) {
-            cluster_.engines.write(at - 1, 0, 0, 8);
+            world_.write(at - 1, 0, 0, 8);
             const auto ends = [&] { return engine(at).requests_open() == 0; };
-            cluster_.engines.run_until([&] { return ends() || who_serves(away) != at; }, second);
+            world_.run_until([&] { return ends() || who_serves(away) != at; }, second);
             is_served = ends() && who_serves(away) == at;
             continue;
         }
@@ -74,10 +73,10 @@ void cluster_history::go_on_without_some() {
                 cluster_.at(id).ask_to_promote(true);
             }
         }
-        cluster_.engines.run_until([&] { return who_serves(away) != 0; }, promoted_within);
+        world_.run_until([&] { return who_serves(away) != 0; }, promoted_within);
     }
     if (going_on() && !is_served && has_data_without(away)) {
-        cluster_.engines.fail_with(
+        world_.fail_with(
             fmt::format("node {} stays away, and a majority with the data does not go on{}",
                         away.begin()->first, what_they_say()));
     }

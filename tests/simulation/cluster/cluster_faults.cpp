@@ -6,6 +6,10 @@
 namespace lockstep::simulation {
 
 void cluster_history::fault_step() {
+    if (settings_.all_faults && choices_.percent(50)) {
+        faults_.cause_any();
+        return;
+    }
     switch (swarm_.pick(choice::fault, 10)) {
     case 0:
     case 1:
@@ -37,7 +41,7 @@ void cluster_history::fault_step() {
 }
 
 void cluster_history::link_fault() {
-    network& net = cluster_.engines.net;
+    network& net = world_.net;
     switch (swarm_.pick(choice::network, settings_.swarm ? 6 : 4)) {
     case 0:
         ++result_.reconnects;
@@ -72,13 +76,13 @@ void cluster_history::group_fault() {
         const node_id id = any_node();
         parts[id] = 1;
         cluster_.split(parts);
-        cluster_.engines.net.faults.cut |= cluster::has_disk(id) && choices_.percent(70);
+        world_.net.faults.cut |= cluster_.has_engine(id) && choices_.percent(70);
         break;
     }
     default:
         cluster_.heal();
-        cluster_.engines.net.faults.cut = false;
-        cluster_.engines.net.faults.cut_from = {};
+        world_.net.faults.cut = false;
+        world_.net.faults.cut_from = {};
         break;
     }
 }
@@ -116,9 +120,9 @@ void cluster_history::process_fault() {
     }
     if (!cluster_.daemon_up(id)) {
         cluster_.start_daemon(id);
-    } else if (cluster::has_disk(id) && !cluster_.engine_up(id)) {
+    } else if (cluster_.has_engine(id) && !cluster_.engine_up(id)) {
         cluster_.start_engine(id);
-    } else if (cluster::has_disk(id) && choices_.percent(50)) {
+    } else if (cluster_.has_engine(id) && choices_.percent(50)) {
         cluster_.kill_engine(id);
     } else {
         cluster_.kill_daemon(id, !(cluster_.may_lose_state(id) && choices_.percent(20)));
@@ -130,7 +134,7 @@ void cluster_history::standstill() {
     const node_id id = any_node();
     const instant time =
         choices_.percent(50) ? choices_.below(3 * second) : choices_.below(40 * second);
-    if (cluster::has_disk(id) && choices_.percent(20)) {
+    if (cluster_.has_engine(id) && choices_.percent(20)) {
         if (cluster_.engine_up(id)) {
             engine(id).stand_still(time); // and its daemon does not
         }
@@ -144,16 +148,7 @@ void cluster_history::disk_fault() {
     if (choices_.percent(50)) {
         engine(id).data_disk(0).faults.dead = true;
     } else {
-        mend_disk(id);
-    }
-}
-
-void cluster_history::mend_disk(node_id id) {
-    node& its = engine(id);
-    its.data_disk(0).faults.dead = false;
-    if (its.alive() && its.state().disk == state::disk::diskless &&
-        its.data_disk(0).under_way() == 0) {
-        its.attach(0, [](const replica::outcome&) {});
+        cluster_.attach_lost_disk(id);
     }
 }
 
@@ -167,8 +162,7 @@ void cluster_history::await_edge() {
                           cluster_.record().in_sync.size());
     };
     for (auto edges = choices_.between(1, 12); edges > 0 && going_on(); --edges) {
-        if (!cluster_.engines.run_until([&, before = states()] { return states() != before; },
-                                        3 * second)) {
+        if (!world_.run_until([&, before = states()] { return states() != before; }, 3 * second)) {
             break;
         }
         clients();

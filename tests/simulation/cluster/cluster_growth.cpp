@@ -8,7 +8,7 @@
 namespace lockstep::simulation {
 
 void cluster_history::resize(node_id id) {
-    if (!engine(id).alive() || engine(id).awake_at() > cluster_.engines.events.now()) {
+    if (!engine(id).alive() || engine(id).awake_at() > world_.events.now()) {
         return;
     }
     engine(id).machine().resize(0, engine(id).properties_now(0), {},
@@ -24,8 +24,8 @@ void cluster_history::grow_devices() {
     const bool both = choices_.percent(75);
     for (const node_id id : {first, 3 - first}) {
         const std::uint64_t before = engine(id).data_disk(0).sectors();
-        if ((id == first || both) && before < settings_.all.node.device_sectors + 8192) {
-            cluster_.engines.say(id - 1, fmt::format("DEVICE GROWS BY {}", added));
+        if ((id == first || both) && before < settings_.pair.node.device_sectors + 8192) {
+            world_.say(id - 1, fmt::format("DEVICE GROWS BY {}", added));
             engine(id).grow_device(0, before + added);
         }
     }
@@ -40,8 +40,8 @@ void cluster_history::grow_at_last() {
     const auto resize_both = [this] {
         for (const node_id id : {1, 2}) {
             resize(id);
-            cluster_.engines.run_for(second);
-            cluster_.engines.run_until([this] { return rests(); }, 60 * second);
+            world_.run_for(second);
+            world_.run_until([this] { return rests(); }, 60 * second);
         }
     };
     resize_both();
@@ -52,9 +52,8 @@ void cluster_history::grow_at_last() {
     }
     const std::uint64_t room = std::min(engine(1).data_sectors(0), engine(2).data_sectors(0));
     if (going_on() && (engine(1).device_size(0) != room || engine(2).device_size(0) != room)) {
-        cluster_.engines.fail_with(fmt::format("the devices have {} and {} sectors, not {}",
-                                               engine(1).device_size(0), engine(2).device_size(0),
-                                               room));
+        world_.fail_with(fmt::format("the devices have {} and {} sectors, not {}",
+                                     engine(1).device_size(0), engine(2).device_size(0), room));
     }
 }
 

@@ -52,7 +52,8 @@ cluster_history::drawn_settings cluster_history::draw(random_source& random,
     if (given.swarm) {
         vary(node, given.seed);
     }
-    drawn.all.node = node;
+    drawn.all_faults = given.all_faults;
+    drawn.pair.disk_errors |= given.all_faults;
     drawn.all.nodes = static_cast<node_id>(random.percent(60) ? 3 : random.between(4, 5));
     drawn.all.daemon.places = random.percent(50);
     drawn.all.daemon.fencing_device = random.percent(30);
@@ -71,16 +72,21 @@ std::string cluster_history::drawn_settings::text() const {
 
 cluster_history::cluster_history(const run_options& given)
     : choices_(given.seed), swarm_(choices_, given.swarm), settings_(draw(choices_, given)),
-      cluster_(choices_.next(), settings_.all), witness_(cluster_, settings_.pair) {
+      world_(world_seed_, settings_.pair.node),
+      cluster_(prepare_for_cluster(world_), world_seed_, settings_.all),
+      witness_(cluster_, world_, settings_.pair) {
     // Who wakes reads at once: before its timers have run.
     cluster_.on_waking = [this](node_id id) {
         for (unsigned count = 0; count < 4 && cluster_.is_primary(id); ++count) {
             client_step(id);
         }
     };
-    cluster_.engines.verbose = given.verbose;
-    cluster_.engines.models[0].zeroes_before(engine(1).data_sectors(0));
-    cluster_.engines.net.faults.delay_max = choices_.between(20'000, 3 * millisecond);
+    world_.verbose = given.verbose;
+    world_.models[0].zeroes_before(engine(1).data_sectors(0));
+    world_.net.faults.delay_max = choices_.between(20'000, 3 * millisecond);
+    if (given.all_faults) {
+        faults_.draw_timer_order();
+    }
     if (given.swarm && choices_.percent(50)) {
         engine(any_with_disk()).data_disk(0).faults.latency_max = choices_.below(60 * millisecond);
     }
@@ -89,7 +95,7 @@ cluster_history::cluster_history(const run_options& given)
 // --- clients and commands ---
 
 void cluster_history::client_step(node_id id) {
-    if (engine(id).awake_at() > cluster_.engines.events.now() || engine(id).requests_open() > 16) {
+    if (engine(id).awake_at() > world_.events.now() || engine(id).requests_open() > 16) {
         return;
     }
     const std::uint64_t end = engine(id).device_size(0);
@@ -107,11 +113,11 @@ void cluster_history::client_step(node_id id) {
     const unsigned side = id - 1;
     const auto kind = choices_.below(100);
     if (kind < 8) {
-        cluster_.engines.flush(side, 0);
+        world_.flush(side, 0);
     } else if (kind < 50) {
-        cluster_.engines.read(side, 0, first, sectors);
+        world_.read(side, 0, first, sectors);
     } else {
-        cluster_.engines.write(side, 0, first, sectors, choices_.percent(10));
+        world_.write(side, 0, first, sectors, choices_.percent(10));
     }
 }
 
@@ -127,7 +133,7 @@ void cluster_history::clients() {
 void cluster_history::command_step() {
     const node_id id = any_with_disk();
     const auto ignored = [](const replica::outcome&) {};
-    if (engine(id).awake_at() > cluster_.engines.events.now()) {
+    if (engine(id).awake_at() > world_.events.now()) {
         return;
     }
     daemon_process& daemon = cluster_.at(id);
@@ -185,23 +191,14 @@ void cluster_history::step(unsigned fault_percent, unsigned command_percent) {
 // --- the end ---
 
 void cluster_history::mend_everything() {
-    cluster_.engines.net.faults.cut = false;
-    cluster_.engines.net.faults.cut_from = {};
+    world_.net.faults.cut = false;
+    world_.net.faults.cut_from = {};
     for (node_id id = 1; id <= cluster_.size(); ++id) {
-        cluster_.power_on(id);
-        if (cluster_.stands_still(id)) {
-            continue;
+        if (settings_.all_faults && cluster_.has_engine(id)) {
+            faults_.mend_links(id - 1);
+            faults_.mend_disks(id - 1);
         }
-        if (!cluster_.daemon_up(id)) {
-            cluster_.start_daemon(id);
-        }
-        if (!cluster::has_disk(id)) {
-            continue;
-        }
-        if (!cluster_.engine_up(id)) {
-            cluster_.start_engine(id);
-        }
-        mend_disk(id);
+        cluster_.mend(id);
     }
 }
 
@@ -227,7 +224,7 @@ std::string cluster_history::what_they_say() {
 // record calls in sync. The history decides where `lockstep explain` says that somebody has to, and
 // types the commands that it names: the other one's changes are given up.
 void cluster_history::settle_split_brain() {
-    const instant now = cluster_.engines.events.now();
+    const instant now = world_.events.now();
     if ((!says(1, "split-brain") && !says(2, "split-brain")) || engine(1).awake_at() > now ||
         engine(2).awake_at() > now) {
         return;
@@ -237,7 +234,7 @@ void cluster_history::settle_split_brain() {
         engine(1).data_disk(0).errors() > 0 && engine(2).data_disk(0).errors() > 0;
     const bool one_failed = engine(1).data_disk(0).errors() + engine(2).data_disk(0).errors() > 0;
     if (!one_failed || good.empty() || (good.size() > 1 && !both_failed)) {
-        cluster_.engines.fail_with("a split brain that no error of a disk explains");
+        world_.fail_with("a split brain that no error of a disk explains");
         return;
     }
     // With both in the record nothing was acknowledged under either generation.
@@ -248,10 +245,10 @@ void cluster_history::settle_split_brain() {
     if (engine(kept).state().disk == state::disk::diskless) {
         engine(kept).machine().secondary(ignored); // it worked with the other one's
     }
-    cluster_.engines.run_for(second);
-    mend_disk(kept);
-    mend_disk(other);
-    cluster_.engines.run_for(second);
+    world_.run_for(second);
+    cluster_.attach_lost_disk(kept);
+    cluster_.attach_lost_disk(other);
+    world_.run_for(second);
     if (engine(other).alive() && engine(kept).alive()) {
         engine(other).connect(true);
         engine(kept).connect();
@@ -272,18 +269,18 @@ void cluster_history::end_hold() {
 
 bool cluster_history::rests() {
     const arbiter::resource_record& record = cluster_.record();
-    const instant now = cluster_.engines.events.now();
+    const instant now = world_.events.now();
     // Whoever stands still has clients that go on when it wakes.
     const bool awake = engine(1).awake_at() <= now && engine(2).awake_at() <= now;
     return awake && record.primary && record.in_sync.size() == 2 && record.in_sync.contains(1) &&
-           record.in_sync.contains(2) && cluster_.engines.quiet() && cluster_.is_whole() &&
+           record.in_sync.contains(2) && world_.quiet() && cluster_.is_whole() &&
            cluster_.is_primary(*record.primary) && !cluster_.is_primary(3 - *record.primary) &&
-           cluster_.engines.is_in_sync();
+           world_.is_in_sync();
 }
 
 // What was begun before ends, also a fencing.
 bool cluster_history::stays_at_rest() {
-    return rests() && !cluster_.engines.run_until([this] { return !rests(); }, 3 * second);
+    return rests() && !world_.run_until([this] { return !rests(); }, 3 * second);
 }
 
 // Nobody has to know more than `lockstep promote`.
@@ -299,19 +296,19 @@ void cluster_history::come_to_rest() {
             cluster_.at(chosen).ask_to_promote(true);
             cluster_.at(3 - chosen).ask_to_promote(false);
         }
-        cluster_.engines.run_until([this] { return rests(); }, 8 * second);
+        world_.run_until([this] { return rests(); }, 8 * second);
     }
     if (going_on() && !rests()) {
-        cluster_.engines.fail_with("all is mended, and it does not come to rest" + what_they_say());
+        world_.fail_with("all is mended, and it does not come to rest" + what_they_say());
     }
     if (going_on()) {
-        cluster_.engines.settle();
+        world_.settle();
     }
 }
 
 run_result cluster_history::run() {
     result_.settings = settings_.text();
-    cluster_.engines.run_until([this] { return cluster_.engines.is_in_sync(); }, 20 * second);
+    world_.run_until([this] { return world_.is_in_sync(); }, 20 * second);
     cluster_.at(any_with_disk()).ask_to_promote(true);
     const auto rounds = choices_.between(1, 2);
     for (std::uint64_t round = 0; round < rounds && going_on(); ++round) {
@@ -333,11 +330,11 @@ run_result cluster_history::run() {
     if (going_on()) {
         go_on_without_some();
     }
-    result_.failure = cluster_.engines.failure();
+    result_.failure = world_.failure();
     if (!result_.failure.empty()) {
         result_.failure += "\n    " + cluster_.describe();
     }
-    result_.requests = cluster_.engines.requests_done;
+    result_.requests = world_.requests_done;
     result_.promotions = witness_.promotions();
     return result_;
 }

@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "simulation/cluster/cluster.hpp"
+#include "simulation/cluster/cluster_setup.hpp"
 #include "simulation/cluster/witness.hpp"
 #include "simulation/random/history_settings.hpp"
 #include "simulation/random/random_run.hpp"
@@ -28,15 +28,16 @@ private:
         bool edges = false;
         bool dense = false;
         bool swarm = false;
+        bool all_faults = false;
         std::string text() const;
     };
     static drawn_settings draw(random_source& random, const run_options& given);
 
-    bool going_on() const { return cluster_.engines.failure().empty(); }
-    void pause(instant most) { cluster_.engines.run_for(choices_.below(most + 1)); }
+    bool going_on() const { return world_.failure().empty(); }
+    void pause(instant most) { world_.run_for(choices_.below(most + 1)); }
     node_id any_node() { return static_cast<node_id>(choices_.between(1, cluster_.size())); }
     node_id any_with_disk() { return static_cast<node_id>(choices_.between(1, 2)); }
-    node& engine(node_id id) { return *cluster_.engines.nodes[id - 1]; }
+    node& engine(node_id id) { return *world_.nodes[id - 1]; }
 
     void step(unsigned fault_percent, unsigned command_percent);
     void clients();
@@ -51,7 +52,6 @@ private:
     void process_fault();
     void standstill();
     void disk_fault();
-    void mend_disk(node_id id);
     void await_edge();
     void strike_at_edges();
 
@@ -79,8 +79,11 @@ private:
     random_source choices_;
     swarm swarm_;
     drawn_settings settings_;
+    std::uint64_t world_seed_ = choices_.next();
+    pair_world world_;
     cluster cluster_;
     witness witness_;
+    faults faults_{world_, choices_, cluster_.machines()};
     run_result result_;
     std::uint64_t hot_sector_ = 0;
 };

@@ -16,10 +16,10 @@ std::string name_of(arbiter::node_id node) {
 
 } // namespace
 
-daemon_process::daemon_process(pair_world& in, arbiter::test::member& its,
+daemon_process::daemon_process(world& in, arbiter::test::member& its,
                                const daemon_settings& settings)
     : world_(in), member_(its), settings_(settings) {
-    if (!has_disk()) {
+    if (!has_engine()) {
         return;
     }
     node_programs::daemon_calls calls;
@@ -48,7 +48,12 @@ daemon_process::daemon_process(pair_world& in, arbiter::test::member& its,
         return programs_->handler_started(call);
     };
     engine().on_helper_killed = [this](std::uint64_t id) { programs_->handler_ended(id); };
-    engine().on_changed = [this] { events_->engine_changed(); };
+    engine().on_changed = [this, before = engine().on_changed] {
+        if (before) {
+            before();
+        }
+        events_->engine_changed();
+    };
 }
 
 // --- the process ---
@@ -61,7 +66,7 @@ void daemon_process::started() {
     daemon::node_ports& needs = *this;
     resources_ = std::make_unique<daemon::local_resources>(*member_.mind, needs, member_.id(),
                                                            name_of(member_.id()), corosync_token);
-    if (has_disk()) {
+    if (has_engine()) {
         resources_->serve(terms());
         events_->listen();
     }
@@ -70,15 +75,25 @@ void daemon_process::started() {
 }
 
 daemon::resource_terms daemon_process::terms() const {
+    const bool is_pair = world_.size() == 2;
     daemon::resource_terms its;
     its.arbitration = {resource,
                        member_.id(),
-                       3 - member_.id(),
-                       settings_.lease,
+                       is_pair ? 3 - member_.id() : 0,
+                       is_pair ? settings_.lease : 0,
                        settings_.outdate_limit,
-                       settings_.fencing_device,
+                       is_pair && settings_.fencing_device,
                        link_dropped_,
                        settings_.places};
+    for (unsigned other = 0; other < world_.size() && !is_pair; ++other) {
+        if (other != side()) {
+            its.arbitration.mesh.push_back({other + 1, 1U << other, world_.has_disk(other)});
+            if (settings_.fencing_device) {
+                its.arbitration.fenceable.insert(other + 1);
+            }
+        }
+    }
+    its.has_disk = world_.has_disk(side());
     its.policy.by = settings_.places ? daemon::promotion::self : daemon::promotion::manual;
     its.policy.move_back = settings_.moves_back;
     if (settings_.preferred != 0) {
@@ -98,7 +113,7 @@ void daemon_process::ended() {
     paused_ = false;
     held_.clear();
     resources_.reset();
-    if (has_disk()) {
+    if (has_engine()) {
         events_->listen_no_more();
         programs_->daemon_ended();
     }
@@ -106,7 +121,7 @@ void daemon_process::ended() {
 
 void daemon_process::pause(bool paused) {
     paused_ = paused;
-    if (has_disk()) {
+    if (has_engine()) {
         events_->pause(paused);
     }
     for (const auto& each :
@@ -246,7 +261,7 @@ void daemon_process::refuse(daemon::asker /*who*/, const std::string& why) {
 }
 
 void daemon_process::note(const std::string& line) {
-    if (has_disk()) {
+    if (has_engine()) {
         world_.say(side(), fmt::format("lockstepd: {}", line));
     }
 }

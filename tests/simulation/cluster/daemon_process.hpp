@@ -1,6 +1,6 @@
 // lockstepd on one node: the code that ships (daemon/arbiter, daemon/resources), with a loop, a
-// clock and programs in virtual time. All of it takes time, and may fail. Nodes without a disk keep
-// the record and have no resources.
+// clock and programs in virtual time. All of it takes time, and may fail. Nodes without an engine
+// keep the record and have no resources.
 #pragma once
 
 #include <deque>
@@ -33,7 +33,7 @@ public:
     static constexpr const char* resource = "data";
 
     // `its`: the arbiter's part, by turns there and not.
-    daemon_process(pair_world& in, arbiter::test::member& its, const daemon_settings& settings);
+    daemon_process(world& in, arbiter::test::member& its, const daemon_settings& settings);
 
     // It has been started, has ended, stands still or goes on.
     void started();
@@ -91,13 +91,13 @@ private:
     void note(const std::string& line) override;
     void problem(const std::string& line) override;
 
-    bool has_disk() const { return member_.id() <= 2; }
+    bool has_engine() const { return member_.id() <= world_.size(); }
     unsigned side() const { return member_.id() - 1; }
     node& engine() const { return *world_.nodes[side()]; }
     daemon::resource_terms terms() const;
     void tell();
 
-    pair_world& world_;
+    world& world_;
     arbiter::test::member& member_;
     const daemon_settings settings_;
 

@@ -4,6 +4,8 @@
 #include <string_view>
 #include <unordered_map>
 
+#include <fmt/format.h>
+
 #include "kernel/control/binding/resource_target.hpp"
 
 namespace lockstep::simulation {
@@ -29,7 +31,16 @@ const result<status::event_line>& parsed(std::string_view line) {
 control::snapshot engine_events::look() const {
     const replica::resource_status status = engine().status();
     control::snapshot seen = control::to_snapshot(status, {});
-    seen.connections.push_back(control::to_connection(status, only_peer));
+    for (unsigned other = 0; other < world_.size(); ++other) {
+        const auto known = other != side_ ? world_.find_peer(side_, other) : std::nullopt;
+        if (known) {
+            seen.connections.push_back(control::to_connection(status, *known));
+        }
+        if (known && status.is_mesh) {
+            seen.connections.back().set_peer({other, fmt::format("n{}", other), {}, {}, {}});
+            seen.numbered = control::numbered_node{side_, {}};
+        }
+    }
     return seen;
 }
 
@@ -60,7 +71,7 @@ void engine_events::listen_no_more() {
 }
 
 void engine_events::engine_changed() {
-    bool differs = seen_.empty();
+    bool differs = seen_.empty() || world_.size() > 2; // a pair's state shows every change
     seen_.resize(engine().settings().volumes);
     for (volume_number number = 0; number < seen_.size(); ++number) {
         const state::volume_state now = engine().state(number);

@@ -10,15 +10,14 @@
 #include "agent/drbdsetup/event_text.hpp"
 #include "daemon/engines/resource_view.hpp"
 #include "kernel/control/event_stream.hpp"
-#include "simulation/world/pair_world.hpp"
+#include "simulation/world/world.hpp"
 
 namespace lockstep::simulation {
 
 class engine_events {
 public:
     // `told` hears what the daemon makes of it.
-    engine_events(pair_world& in, unsigned side,
-                  std::function<void(const engines::engine_facts&)> told)
+    engine_events(world& in, unsigned side, std::function<void(const engines::engine_facts&)> told)
         : world_(in), side_(side), told_(std::move(told)) {}
 
     // A daemon listens from now on: first to what exists. Or it does not any more.
@@ -40,7 +39,7 @@ private:
 
     node& engine() const { return *world_.nodes[side_]; }
 
-    pair_world& world_;
+    world& world_;
     const unsigned side_;
     const std::function<void(const engines::engine_facts&)> told_;
     control::event_stream changes_{control::with_statistics::no};

@@ -17,9 +17,9 @@ constexpr instant ask_again_after = second;
 
 std::string_view name_of(command what) {
     switch (what) {
-    case command::isolate_primary:
     case command::adjust:
-        std::abort(); // the arbiter of a pair gives neither
+        return "adjust";
+    case command::isolate_primary:
     case command::drop_link:
         return "disconnect --force";
     case command::disconnect:
@@ -50,7 +50,7 @@ bool is_outdated_or_less(const replica::outcome& end) {
 
 } // namespace
 
-node_programs::node_programs(pair_world& in, unsigned side, daemon_calls daemon)
+node_programs::node_programs(world& in, unsigned side, daemon_calls daemon)
     : world_(in), side_(side), daemon_(std::move(daemon)) {}
 
 void node_programs::after(instant delay_max, std::function<void()> what) {
@@ -108,18 +108,42 @@ void node_programs::carry_out(std::uint64_t number, command what) {
     at_engine([this, what, ended] { tell_engine(what, ended); });
 }
 
+// The command ends with its last connection, and fails if one of them does.
+void node_programs::tell_each_connection(command what, const replica::on_outcome& ended) {
+    const auto all = std::make_shared<std::pair<unsigned, replica::outcome>>(1, replica::outcome{});
+    const auto one_ended = [all, ended](const replica::outcome& how) {
+        all->second = how.ok ? all->second : how;
+        if (--all->first == 0) {
+            ended(all->second);
+        }
+    };
+    for (unsigned other = 0; other < world_.size(); ++other) {
+        if (other == side_ ||
+            (what == command::isolate_primary &&
+             world_.peer(side_, other).state_of(0).peer_role != state::role::primary)) {
+            continue;
+        }
+        ++all->first;
+        if (what == command::connect) {
+            one_ended(world_.connect(side_, other));
+        } else {
+            world_.peer(side_, other).disconnect(what != command::disconnect, one_ended);
+        }
+    }
+    one_ended({});
+}
+
 void node_programs::tell_engine(command what, replica::on_outcome ended) {
     replica::resource& machine = engine().machine();
     switch (what) {
-    case command::isolate_primary:
     case command::adjust:
-        std::abort(); // the arbiter of a pair gives neither
+        world_.fail_with("the daemon runs `drbdadm adjust`, although no configuration has changed");
+        break;
+    case command::isolate_primary:
     case command::drop_link:
     case command::disconnect:
-        machine.peer(only_peer).disconnect(what == command::drop_link, std::move(ended));
-        break;
     case command::connect:
-        ended(engine().connect());
+        tell_each_connection(what, ended);
         break;
     case command::outdate:
         machine.outdate(0, std::move(ended));

@@ -12,7 +12,7 @@
 #include "agent/daemon_client/request.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
 #include "daemon/engines/engine_commands.hpp"
-#include "simulation/world/pair_world.hpp"
+#include "simulation/world/world.hpp"
 
 namespace lockstep::simulation {
 
@@ -25,7 +25,7 @@ public:
         std::function<void(std::uint64_t request)> give_up;
     };
 
-    node_programs(pair_world& in, unsigned side, daemon_calls daemon);
+    node_programs(world& in, unsigned side, daemon_calls daemon);
 
     // drbdadm, one after the other. Of a daemon that has ended nobody hears.
     void run(engines::command what, engines::engine_commands::on_end ended);
@@ -57,6 +57,7 @@ private:
 
     void begin();
     void carry_out(std::uint64_t number, engines::command what);
+    void tell_each_connection(engines::command what, const replica::on_outcome& ended);
     void tell_engine(engines::command what, replica::on_outcome ended);
     void end(std::uint64_t number, const engines::command_end& how);
     void at_engine(std::function<void()> what);
@@ -64,7 +65,7 @@ private:
     void after(instant delay_max, std::function<void()> what);
     node& engine() const { return *world_.nodes[side_]; }
 
-    pair_world& world_;
+    world& world_;
     const unsigned side_;
     const daemon_calls daemon_;
     std::uint64_t boot_ = 0;

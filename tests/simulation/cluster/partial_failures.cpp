@@ -5,7 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "cluster_setup.hpp"
 #include "simulated_probes.hpp"
+#include "witness.hpp"
 
 namespace lockstep::simulation {
 
@@ -14,15 +16,55 @@ namespace {
 constexpr instant probe_interval = 250 * millisecond;
 constexpr instant named_within = 15 * second;
 
+history_settings pair_settings() {
+    history_settings made;
+    made.node.device_sectors = 2048;
+    made.node.net.ping_int_s = 1;
+    made.node.disk.fencing = options::fencing::resource_and_stonith;
+    made.disk_errors = true;
+    return made;
+}
+
+std::unique_ptr<world> make_world(const run_options& options) {
+    if (options.mesh) {
+        auto mesh = std::make_unique<mesh_world>(options.seed, draw_mesh_for_cluster(options));
+        prepare_for_cluster(*mesh);
+        return mesh;
+    }
+    auto pair = std::make_unique<pair_world>(options.seed, pair_settings().node);
+    prepare_for_cluster(*pair);
+    pair->verbose = options.verbose;
+    pair->models[0].zeroes_before(pair->nodes[0]->data_sectors(0));
+    return pair;
+}
+
+// The simulated corosync passes through partial memberships. With four voters that is an even
+// split, which is a second fault for a pair.
+cluster_settings draw_cluster(std::uint64_t seed, unsigned engines) {
+    random_source random(~seed);
+    const daemon_settings daemon{
+        .places = true, .has_services = true, .fencing_device = random.percent(50)};
+    return {daemon, engines > 2 ? engines : random.percent(70) ? 3U : 5U};
+}
+
+// Nodes count from 0 here, as in the world. The cluster counts from 1.
 class partial_failures {
 public:
     explicit partial_failures(const run_options& options)
-        : is_verbose_(options.verbose), random_(options.seed), bed_(make_testbed(options)),
-          probes_(*bed_) {
-        bed_->on_write_acknowledged = [this](unsigned id) {
-            writer_ = id;
-            ++result_.requests;
-        };
+        : random_(options.seed), world_(make_world(options)),
+          cluster_(*world_, options.seed, draw_cluster(options.seed, world_->size())),
+          probes_(cluster_) {
+        if (auto* const pair = dynamic_cast<pair_world*>(world_.get())) {
+            witness_.emplace(cluster_, *pair, pair_);
+        }
+        world_->on_acknowledged =
+            [this, check = world_->on_acknowledged](unsigned id, const client_request& write) {
+                if (check) {
+                    check(id, write);
+                }
+                writer_ = id;
+                ++result_.requests;
+            };
     }
 
     run_result run() {
@@ -31,11 +73,11 @@ public:
         for (unsigned round = 0; round < 2 && is_well(); ++round) {
             const unsigned victim = random_.percent(50)
                                         ? writer_
-                                        : static_cast<unsigned>(random_.below(bed_->members()));
+                                        : static_cast<unsigned>(random_.below(cluster_.size()));
             const auto all = faults_of(victim, round == 0);
             endure(all[random_.below(all.size())], victim);
         }
-        result_.failure += bed_->broken_promise();
+        result_.failure += world_->failure();
         return result_;
     }
 
@@ -47,55 +89,65 @@ private:
         bool moves_nothing = false;
     };
 
+    network_faults* one_link_of(unsigned id) {
+        return &world_->between(id, (id + 1) % world_->size()).faults;
+    }
+
+    void use_device(unsigned id) {
+        world_->write(id, 0, 8 * world_->random.below(20), 8, true);
+        world_->read(id, 0, 8 * world_->random.below(20), 8);
+    }
+
     auto since_now(instant& mark) {
-        return [this, &mark](bool is_on) { mark = is_on ? bed_->now() : arbiter::never; };
+        return [this, &mark](bool is_on) { mark = is_on ? world_->events.now() : arbiter::never; };
     }
 
     std::vector<fault> faults_of(unsigned id, bool with_errors) {
         node_faults& its = probes_.injected[id];
         std::vector<fault> all = {
-            {"power loss", [=, this](bool on) { bed_->set_power(id, !on); }},
+            {"power loss",
+             [=, this](bool on) { on ? cluster_.power_off(id + 1) : cluster_.power_on(id + 1); }},
             {"cluster network fails", since_now(its.is_cut_off)},
             {"corosync stops", since_now(its.corosync_is_stopped), second, true},
-            {"lockstepd dies", [=, this](bool on) { bed_->set_daemon(id, !on); }, second, true},
+            {"lockstepd dies",
+             [=, this](bool on) {
+                 on ? cluster_.kill_daemon(id + 1) : cluster_.start_daemon(id + 1);
+             },
+             second, true},
             {"system disk hangs",
              [this, id, mark = since_now(its.system_disk_hangs)](bool on) {
                  mark(on);
-                 bed_->hang_system_disk(id, on);
+                 cluster_.hang_system_disk(id + 1, on);
              },
              second, true},
             {"lockstepd hangs",
              [this, id, mark = since_now(its.daemon_hangs)](bool on) {
                  mark(on);
-                 bed_->hang_daemon(id, on);
+                 cluster_.hang_daemon(id + 1, on);
              },
              second, true}};
-        node* const engine = bed_->host(id);
+        node* const engine = cluster_.engine(id + 1);
         if (engine == nullptr) {
             return all;
         }
-        const auto cut = [=, this](bool on) {
-            for (auto* each : bed_->links_of(id)) {
-                each->cut = on;
-            }
-        };
-        all.insert(all.end(), {{"replication fails", cut},
-                               {"partition",
-                                [cut, mark = since_now(its.is_cut_off)](bool on) {
-                                    cut(on);
-                                    mark(on);
-                                }},
-                               {"one link fails one way",
-                                [link = bed_->links_of(id).front(), side = random_.below(2)](
-                                    bool on) { link->cut_from.at(side) = on; }},
-                               {"engine dies",
-                                [=, this](bool on) {
-                                    if (on && engine->alive()) {
-                                        bed_->set_engine(id, false);
-                                    }
-                                }},
-                               {"engine hangs", since_now(its.engine_hangs)},
-                               {"keeper dies", [&its](bool on) { its.keeper_is_dead |= on; }}});
+        const auto cut = [=, this](bool on) { world_->cut_off(id, on); };
+        all.insert(all.end(),
+                   {{"replication fails", cut},
+                    {"partition",
+                     [cut, mark = since_now(its.is_cut_off)](bool on) {
+                         cut(on);
+                         mark(on);
+                     }},
+                    {"one link fails one way", [link = one_link_of(id), side = random_.below(2)](
+                                                   bool on) { link->cut_from.at(side) = on; }},
+                    {"engine dies",
+                     [=, this](bool on) {
+                         if (on && engine->alive()) {
+                             cluster_.kill_engine(id + 1);
+                         }
+                     }},
+                    {"engine hangs", since_now(its.engine_hangs)},
+                    {"keeper dies", [&its](bool on) { its.keeper_is_dead |= on; }}});
         add_program_faults(id, all);
         if (engine->settings().is_client) {
             return all;
@@ -126,18 +178,18 @@ private:
         if (id != writer_) {
             return;
         }
-        all.push_back({"service is broken", [&services = bed_->services(id)](bool on) {
+        all.push_back({"service is broken", [&services = cluster_.at(id + 1).services()](bool on) {
                            services.are_broken = on && services.run; // it may have moved
                            if (on) {
                                services.on_death();
                            }
                        }});
-        if (node_programs* const handlers = bed_->handlers(id)) {
-            all.push_back(
-                {"fence handler hangs", [handlers, link = bed_->links_of(id).front()](bool on) {
-                     handlers->hang_next_handler(on);
-                     link->cut = on;
-                 }});
+        if (witness_) { // only a pair calls the handler
+            node_programs* const handlers = cluster_.at(id + 1).programs();
+            all.push_back({"fence handler hangs", [handlers, link = one_link_of(id)](bool on) {
+                               handlers->hang_next_handler(on);
+                               link->cut = on;
+                           }});
         }
     }
 
@@ -177,10 +229,10 @@ private:
     }
 
     void cut_power_if_safe(bool is_settled) {
-        for (unsigned id = 0; id < bed_->members() && is_settled && is_well(); ++id) {
+        for (unsigned id = 0; id < cluster_.size() && is_settled && is_well(); ++id) {
             if (probes_.says_safe(id)) {
                 say(fmt::format("{} says Safe, so {} loses power", id, writer_));
-                bed_->set_power(writer_, false);
+                cluster_.power_off(writer_ + 1);
                 ++result_.crashes;
                 return expect_service(30 * second);
             }
@@ -189,7 +241,7 @@ private:
 
     // Services outlive their daemon.
     bool serves(unsigned id) {
-        const node* const engine = bed_->host(id);
+        const node* const engine = cluster_.engine(id + 1);
         const auto* const resource = probes_.resource_on(id);
         return engine != nullptr && engine->alive() &&
                engine->state().role == state::role::primary &&
@@ -198,24 +250,25 @@ private:
     }
 
     void pass(instant time) {
-        for (const instant end = bed_->now() + time; bed_->now() < end && is_well();
-             bed_->advance(probe_interval)) {
+        for (const instant end = world_->events.now() + time;
+             world_->events.now() < end && is_well(); world_->run_for(probe_interval)) {
             probes_.run();
-            for (unsigned id = 0; id < bed_->members(); ++id) {
+            for (unsigned id = 0; id < cluster_.size(); ++id) {
                 if (probes_.injected[id].engine_hangs != arbiter::never &&
-                    bed_->host(id)->alive()) {
-                    bed_->host(id)->stand_still(2 * probe_interval);
-                } else if (serves(id) && bed_->host(id)->requests_open() < 4 &&
-                           bed_->host(id)->awake_at() <= bed_->now()) {
-                    bed_->use_device(id);
+                    cluster_.engine(id + 1)->alive()) {
+                    cluster_.engine(id + 1)->stand_still(2 * probe_interval);
+                } else if (serves(id) && cluster_.engine(id + 1)->requests_open() < 4 &&
+                           cluster_.engine(id + 1)->awake_at() <= world_->events.now()) {
+                    use_device(id);
                 }
             }
         }
     }
 
     void expect(const char* what, instant limit, const std::function<bool()>& holds) {
-        for (const instant end = bed_->now() + limit; is_well() && !holds(); pass(probe_interval)) {
-            if (bed_->now() > end) {
+        for (const instant end = world_->events.now() + limit; is_well() && !holds();
+             pass(probe_interval)) {
+            if (world_->events.now() > end) {
                 fail(fmt::format("not reached: {}", what));
             }
         }
@@ -239,37 +292,35 @@ private:
 
     void expect_redundancy() {
         expect("all nodes say Safe", 120 * second, [this, calm = 0]() mutable {
-            for (unsigned id = 0; id < bed_->members(); ++id) {
-                bed_->set_power(id, true);
+            for (unsigned id = 0; id < cluster_.size(); ++id) {
+                cluster_.power_on(id + 1);
                 confirm_repair(id);
-                calm = probes_.says_safe(id) && bed_->replicas_are_in_sync() ? calm : 0;
+                calm = probes_.says_safe(id) && world_->is_in_sync() ? calm : 0;
             }
             return ++calm > 12;
         });
         expect_service(10 * second);
-        bed_->advance(second);
+        world_->run_for(second);
         if (is_well()) {
-            bed_->compare_replicas();
+            world_->settle();
         }
     }
 
-    bool is_well() { return result_.failure.empty() && bed_->broken_promise().empty(); }
+    bool is_well() { return result_.failure.empty() && world_->failure().empty(); }
 
     void fail(const std::string& what) {
         if (is_well()) {
-            result_.failure = what + "\n    " + bed_->description();
+            result_.failure = what + "\n    " + cluster_.describe();
         }
     }
 
-    void say(const std::string& what) const {
-        if (is_verbose_) {
-            fmt::print("{:12.6f} == {}\n", static_cast<double>(bed_->now()) / second, what);
-        }
-    }
+    void say(const std::string& what) const { world_->say("== " + what); }
 
-    const bool is_verbose_;
     random_source random_;
-    std::unique_ptr<testbed> bed_;
+    std::unique_ptr<world> world_;
+    cluster cluster_;
+    const history_settings pair_ = pair_settings();
+    std::optional<witness> witness_;
     simulated_probes probes_;
     unsigned writer_ = 0; // of the last acknowledged write
     run_result result_;

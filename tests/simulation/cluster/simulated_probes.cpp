@@ -7,13 +7,15 @@
 namespace lockstep::simulation {
 
 daemon::local_resource* simulated_probes::resource_on(unsigned id) {
-    return bed_.lockstepd(id) != nullptr ? bed_.lockstepd(id)->find("data") : nullptr;
+    return cluster_.at(id + 1).resources() != nullptr
+               ? cluster_.at(id + 1).resources()->find("data")
+               : nullptr;
 }
 
 void simulated_probes::run() {
     std::set<unsigned> isolated;
     arbiter::node_set unreachable;
-    for (unsigned id = 0; id < bed_.members(); ++id) {
+    for (unsigned id = 0; id < cluster_.size(); ++id) {
         const node_faults& its = injected[id];
         if (age(its.is_cut_off) > 0 || age(its.corosync_is_stopped) > 0 ||
             age(its.daemon_hangs) > 5 * second) {
@@ -24,9 +26,13 @@ void simulated_probes::run() {
         }
     }
     if (std::exchange(isolated_, isolated) != isolated) {
-        bed_.isolate(isolated);
+        std::map<node_id, unsigned> parts;
+        for (const unsigned each : isolated) {
+            parts[each + 1] = each + 1;
+        }
+        cluster_.split(parts);
     }
-    for (unsigned id = 0; id < bed_.members(); ++id) {
+    for (unsigned id = 0; id < cluster_.size(); ++id) {
         if (resource_on(id) == nullptr) {
             supervisors_.erase(id);
         } else if (injected[id].daemon_hangs == arbiter::never) {
@@ -36,14 +42,14 @@ void simulated_probes::run() {
 }
 
 supervision::engine_sample simulated_probes::sample(unsigned id) {
-    node& engine = *bed_.host(id);
+    node& engine = *cluster_.engine(id + 1);
     if (!engine.alive()) {
         return {std::nullopt, 0, true};
     }
     const replica::resource_status status = engine.status();
     control::snapshot state = control::to_snapshot(status, {});
     state.connections.push_back(control::to_connection(status, only_peer));
-    for (unsigned other = 0; other < bed_.members() && status.peers.values.size() > 1; ++other) {
+    for (unsigned other = 0; other < cluster_.size() && status.peers.values.size() > 1; ++other) {
         if (const auto peer = engine.machine().find_peer(other); peer && *peer != only_peer) {
             state.connections.push_back(control::to_connection(status, *peer));
         }
@@ -66,30 +72,29 @@ void simulated_probes::examine(unsigned id, const arbiter::node_set& unreachable
                 {.is_managed = true,
                  .services_are_stopped = resource.is_free_of_services(),
                  .must_step_down = resource.must_step_down(),
-                 .fence_handler_waits =
-                     bed_.handlers(id) == nullptr || !bed_.handlers(id)->has_hung_handler(),
-                 .disk_is_being_probed = bed_.host(id)->data_disk(0).faults.hung},
-                bed_.now());
+                 .fence_handler_waits = !cluster_.at(id + 1).programs()->has_hung_handler(),
+                 .disk_is_being_probed = cluster_.engine(id + 1)->data_disk(0).faults.hung},
+                cluster_.engines.events.now());
     health_[id + 1].faults = found.faults;
     health_[id + 1].unconnected["data"] = supervision::unconnected_peers(resource);
     resource.probed({found.obstacle, false, unreachable, {1, 2, 3, 4, 5}, found.disk_hangs});
     for (const supervision::remedy& each : found.remedies) {
-        bed_.lockstepd(id)->node().ports.note(each.reason);
+        cluster_.at(id + 1).resources()->node().ports.note(each.reason);
         apply(id, each);
     }
 }
 
 void simulated_probes::apply(unsigned id, const supervision::remedy& what) {
     using action = supervision::remedy::action;
-    node& engine = *bed_.host(id);
+    node& engine = *cluster_.engine(id + 1);
     if (what.what == action::kill_engine) {
         injected[id].engine_hangs = arbiter::never;
         injected[id].keeper_is_dead = false;
-        bed_.set_engine(id, false);
+        cluster_.kill_engine(id + 1);
     } else if (what.what == action::start_engine) {
-        bed_.set_engine(id, true);
+        cluster_.start_engine(id + 1);
     } else if (what.what == action::restart_fence_handler) {
-        bed_.handlers(id)->restart_handlers();
+        cluster_.at(id + 1).programs()->restart_handlers();
     } else if (what.what == action::detach_disk) {
         engine.machine().detach(0, true, [](const replica::outcome&) {});
     } else if (what.what == action::attach_disk && !engine.data_disk(0).faults.dead) {
@@ -98,10 +103,10 @@ void simulated_probes::apply(unsigned id, const supervision::remedy& what) {
 }
 
 bool simulated_probes::says_safe(unsigned id) {
-    if (bed_.lockstepd(id) == nullptr || injected[id].daemon_hangs != arbiter::never) {
+    if (cluster_.at(id + 1).resources() == nullptr || injected[id].daemon_hangs != arbiter::never) {
         return false;
     }
-    const daemon::node_situation& here = bed_.lockstepd(id)->node();
+    const daemon::node_situation& here = cluster_.at(id + 1).resources()->node();
     const arbiter::ledger& book = here.arbiter.book();
     const auto* const record = book.committed_resource("data");
     status::cluster_status cluster;

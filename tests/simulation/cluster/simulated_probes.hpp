@@ -1,4 +1,4 @@
-// The probes of all daemons of a testbed. They feed the shipped engine_supervisor, cluster_faults
+// The probes of all daemons of a cluster. They feed the shipped engine_supervisor, cluster_faults
 // and outlook, and apply the remedies. Heartbeats are modelled by their deadline.
 #pragma once
 
@@ -6,8 +6,8 @@
 #include <set>
 #include <vector>
 
+#include "cluster.hpp"
 #include "daemon/supervision/engine_supervisor.hpp"
-#include "testbed.hpp"
 
 namespace lockstep::simulation {
 
@@ -24,7 +24,7 @@ struct node_faults {
 
 class simulated_probes {
 public:
-    explicit simulated_probes(testbed& bed) : injected(bed.members()), bed_(bed) {}
+    explicit simulated_probes(cluster& of) : injected(of.size()), cluster_(of) {}
 
     // A few times a second.
     void run();
@@ -34,12 +34,14 @@ public:
     std::vector<node_faults> injected;
 
 private:
-    instant age(instant since) const { return since == arbiter::never ? 0 : bed_.now() - since; }
+    instant age(instant since) const {
+        return since == arbiter::never ? 0 : cluster_.engines.events.now() - since;
+    }
     supervision::engine_sample sample(unsigned id);
     void examine(unsigned id, const arbiter::node_set& unreachable);
     void apply(unsigned id, const supervision::remedy& what);
 
-    testbed& bed_;
+    cluster& cluster_;
     std::map<unsigned, supervision::engine_supervisor> supervisors_;
     std::map<arbiter::node_id, supervision::node_health> health_;
     std::set<unsigned> isolated_;

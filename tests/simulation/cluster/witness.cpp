@@ -4,16 +4,8 @@
 
 namespace lockstep::simulation {
 
-namespace {
-
-char letter(unsigned side) {
-    return side;
-}
-
-} // namespace
-
-witness::witness(cluster& of, const history_settings& settings)
-    : of_(of), seen_(of.engines, settings) {
+witness::witness(cluster& of, pair_world& engines, const history_settings& settings)
+    : of_(of), seen_(engines, settings) {
     for (auto& each : of_.engines.nodes) {
         each->on_changed = [this, before = each->on_changed] {
             before();
@@ -75,7 +67,7 @@ void witness::promoted(unsigned side) {
         of_.engines.nodes[side]->state().connection < state::connection::connected;
     if (is_alone && of_.record().in_sync.contains(other) && is_current(other - 1)) {
         of_.engines.fail_with(
-            fmt::format("node {} became Primary alone, and the record has both", letter(side)));
+            fmt::format("node {} became Primary alone, and the record has both", side));
     }
 }
 
@@ -109,7 +101,7 @@ void witness::check_copy(unsigned side, const client_request& request) {
         if (!wrong.empty() && is_current(side)) {
             of_.engines.fail_with(fmt::format("write {} is acknowledged, and missing on node {}, "
                                               "which the record calls in sync: {}",
-                                              request.tag, letter(side), wrong));
+                                              request.tag, side, wrong));
             return;
         }
     }

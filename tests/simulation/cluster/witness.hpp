@@ -15,7 +15,7 @@ namespace lockstep::simulation {
 
 class witness {
 public:
-    witness(cluster& of, const history_settings& settings);
+    witness(cluster& of, pair_world& engines, const history_settings& settings);
 
     std::uint64_t promotions() const { return promotions_; }
     observer& engines() { return seen_; }

@@ -50,6 +50,10 @@ public:
     bool is_in_sync() const override;
     void settle() override;
 
+    void start_engine(unsigned id) override {
+        nodes[id]->start();
+        add_peers(id, size());
+    }
     // As `drbdadm adjust`, with the first `hosts` nodes in the configuration: 0 stands for all.
     void adjust(unsigned id, unsigned hosts = 0);
     replica::outcome connect(unsigned id, unsigned other) override {

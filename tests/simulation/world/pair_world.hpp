@@ -24,6 +24,7 @@ public:
     }
     // Both nodes run, and report so.
     bool is_in_sync() const override;
+    void start_engine(unsigned id) override { nodes[id]->start(); }
     replica::outcome connect(unsigned id, unsigned /*other*/) override {
         return nodes[id]->connect();
     }

@@ -90,6 +90,8 @@ public:
     // The callback for a command that nobody awaits. It has to end, unless its engine does.
     replica::on_outcome tracked(unsigned id);
     bool has_open_commands() const;
+    // Starts an engine that knows its peers. It has attached and connected nothing yet.
+    virtual void start_engine(unsigned id) = 0;
     // As `drbdadm connect` for one peer.
     virtual replica::outcome connect(unsigned id, unsigned other) = 0;
 
