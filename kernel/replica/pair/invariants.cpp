@@ -62,19 +62,31 @@ const char* broken_volume_invariant(const machinery& resource, const volume& tar
     if (target.state.disk == disk::unknown) {
         return "A node knows the state of its own disk.";
     }
-    const char* const broken = broken_connection_invariant(at_peer(target));
-    return broken != nullptr ? broken : broken_replication_invariant(at_peer(target).whole_state());
+    return nullptr;
 }
 
 } // namespace
 
-const char* broken_invariant(const machinery& resource) {
+const char* broken_local_invariant(const machinery& resource) {
     for (const auto& [number, each] : resource.volumes) {
         if (const char* const broken = broken_volume_invariant(resource, *each)) {
             return broken;
         }
     }
     return nullptr;
+}
+
+const char* broken_invariant(const machinery& resource) {
+    for (const auto& [number, each] : resource.volumes) {
+        const peer_volume& remote = at_peer(*each);
+        for (const char* const broken : {broken_connection_invariant(remote),
+                                         broken_replication_invariant(remote.whole_state())}) {
+            if (broken != nullptr) {
+                return broken;
+            }
+        }
+    }
+    return broken_local_invariant(resource);
 }
 
 } // namespace lockstep::replica::pair

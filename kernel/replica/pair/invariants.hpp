@@ -9,5 +9,7 @@ namespace lockstep::replica::pair {
 
 // Returns the first rule that is broken, or null.
 const char* broken_invariant(const machinery& resource);
+// The same for the cheap rules that no peer can break. A running engine checks these.
+const char* broken_local_invariant(const machinery& resource);
 
 } // namespace lockstep::replica::pair
