@@ -181,6 +181,16 @@ set_tests_properties(simulation_mesh_histories simulation_mesh_cluster simulatio
                      simulation_mixed_histories simulation_mixed_varied
                      PROPERTIES LABELS simulation TIMEOUT 600)
 
+# Every fault of world/faults.cpp in every topology.
+lockstep_seeds(simulation_all_faults 1000 --all-faults)
+lockstep_seeds(simulation_all_faults_cluster 1000 --all-faults --cluster)
+lockstep_seeds(simulation_all_faults_mesh 500 --all-faults --mesh)
+lockstep_seeds(simulation_all_faults_mixed 500 --all-faults --mesh --mixed)
+lockstep_seeds(simulation_all_faults_mesh_cluster 250 --all-faults --mesh --cluster)
+set_tests_properties(simulation_all_faults simulation_all_faults_cluster simulation_all_faults_mesh
+                     simulation_all_faults_mixed simulation_all_faults_mesh_cluster
+                     PROPERTIES LABELS simulation TIMEOUT 300)
+
 lockstep_seeds(simulation_maintenance 500 --maintenance)
 lockstep_seeds(simulation_mesh_maintenance 500 --mesh --maintenance)
 set_tests_properties(simulation_maintenance simulation_mesh_maintenance PROPERTIES LABELS simulation TIMEOUT 600)

@@ -48,7 +48,7 @@ inline struct mutants {
 # Both lean on clang-format. A step is a call or an assignment that stands by itself.
 BRANCH = re.compile(r"\bif \(")
 STEP = re.compile(r"[;{}](?:\s*//.*)*\n+ +(?=((?:\+\+|--)\w|[a-z][\w.:>\[\]-]*(?:\(| [|&+-]?=\s)))")
-NO_RULE = re.compile(r"[\w.>-]*\b(log|changed|look_again)\(|\w+ = \d+,")
+NO_RULE = re.compile(r"[\w.>-]*\b(log|changed|changed_if|look_again|LOCKSTEP_REACHED)\(|\w+ = \d+,")
 DECLARES = re.compile(r"[\w:*& ]+ =\s")
 
 
@@ -156,7 +156,8 @@ def main(words: list[str]) -> None:
     work = build / "tests/simulation/mutants"
     work.mkdir(exist_ok=True)
     stories = [f"simulation_{each.name.removesuffix('_test.cpp')}"
-               for each in sorted(ROOT.glob("tests/simulation/*_test.cpp")) if each.name.startswith(("mesh_", "mixed_"))]
+               for each in sorted(ROOT.glob("tests/simulation/*/*_test.cpp"))
+               if each.name.startswith(("mesh_", "mixed_"))]
     names = build_programs(build, work, ["simulate", *stories])
     os.chdir(work.parent)  # as ctest does: fixtures are found from there
     left = [number for number, name in enumerate(names) if any(part in name.split()[0] for part in words[2:] or [""])]
