@@ -36,7 +36,7 @@ public:
 
     peer_handle peer(peer_id id);
 
-    // --- nodes with numbers. With a second peer, or a quorum, they are a mesh: mesh/mesh.hpp ---
+    // --- nodes with numbers. With a second peer, or a quorum, they are a mesh ---
     outcome set_node_id(std::uint32_t own);
     // Makes the resource a mesh whatever its number of peers.
     outcome become_mesh();

@@ -2,8 +2,9 @@
 //
 // A generation that a quorum stands behind is *counted*: its upper 40 bits are those of its parent
 // plus one. Of two such the greater one has all that was ever acknowledged, even if neither
-// descends from the other (kernel/replica/mesh/leader.hpp says why). Every other generation is
-// random, and so is near no other: then only descent counts, and two branches are a split brain.
+// descends from the other (kernel/replica/mesh/native/leader.hpp says why). Every other
+// generation is random, and so is near no other: then only descent counts, and two branches are a
+// split brain.
 #pragma once
 
 #include <array>

@@ -1,4 +1,4 @@
-// Payloads that only the nodes of a mesh exchange (kernel/replica/mesh/mesh.hpp); DRBD has none of
+// Payloads that only the nodes of a mesh exchange (kernel/replica/mesh); DRBD has none of
 // them. Their layout is released, and specified in doc/mesh-formats.md.
 #pragma once
 

@@ -1,5 +1,5 @@
 /* A further Primary writes 1, 2 and 3 to one block, each after the reply to the one before
- * (kernel/replica/mesh/forwarding.hpp). Either Primary can die or be isolated between any two steps.
+ * (kernel/replica/mesh/common/forwarding.hpp). Either Primary can die or be isolated between any two steps.
  *
  * mesh.pml shows that only one leader serves at a time. Here the replica set is therefore one disk with
  * a cache, and an election is one step. -DWITHOUT=RULE leaves a rule out. */

@@ -1,5 +1,5 @@
 // Advances, stores and exchanges the counters that reveal a restored disk; the rule is in
-// kernel/state/checkpoint.hpp. The pair's handshake and mesh/standing.cpp act on the result.
+// kernel/state/checkpoint.hpp. The control planes act on the result.
 #pragma once
 
 #include <functional>
