@@ -67,6 +67,7 @@ struct write_rules {
     virtual bool keeps_data(const app_request& write) const = 0;
 
     virtual void peer_missed_write(peer_volume& there) const = 0;
+    // Under protocol B an acknowledgement means only receipt, and protocol A has none.
     virtual void peer_answered(const app_request& write, peer_volume& there,
                                write_answer answer) const = 0;
     virtual void confirmed_stable(const app_request& youngest, peer& by) const = 0;
@@ -208,6 +209,7 @@ struct scrub_rules {
     virtual bool may_lead(const peer_volume& there) const = 0;
     // The peer that the leader of a scrub means by this node ID, or null.
     virtual peer_volume* find_peer(const volume& target, std::uint32_t node_id) const = 0;
+    // A verify or scrub has found that the two disks differ. Either one may be wrong.
     virtual void difference_found(peer_volume&) const {}
     // The marks for this peer may stand for blocks that a comparison found different.
     virtual bool may_have_differences(const peer_volume& there) const = 0;

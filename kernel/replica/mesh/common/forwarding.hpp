@@ -6,7 +6,8 @@
 // beside a leader forwards its reads in the same way. Only the native protocol sends grants.
 //
 // The leader makes each forwarded write durable before it replies. A crash of the leader therefore
-// loses none, and the users of the forwarder continue without an error.
+// loses none. The users of the forwarder continue without an error if a new leader is elected that
+// has those writes.
 #pragma once
 
 #include <cstdint>

@@ -7,16 +7,6 @@
 
 namespace lockstep::replica::mesh {
 
-static bool is_dispensable(const peer_volume& peer_device) {
-    const volume& device = peer_device.own;
-    const replica_set& set = led_set(device);
-    const node_mask members = set.announced().members() & ~(set.dropped() | bit_of(peer_device));
-    const node_mask in_sync = set.announced().in_step & members;
-    return device.owner->resource_options.quorum == options::node_count::off ||
-           (is_quorum(device, count_votes(device, members, in_sync)) &&
-            is_redundant(device, members, in_sync));
-}
-
 // PEER_ACK must not wait for the queued writes, so they count as missed.
 static void pull_ahead_of(peer_volume& peer_device) {
     node_of(peer_device).stream.each_write(peer_device.own, [&peer_device](app_request& write) {

@@ -80,6 +80,16 @@ state::votes votes_of_members(const volume& device) {
     return count_votes(device, set.members(), set.in_step);
 }
 
+bool is_dispensable(const peer_volume& peer_device) {
+    const volume& device = peer_device.own;
+    const replica_set& set = led_set(device);
+    const node_mask members = set.announced().members() & ~(set.dropped() | bit_of(peer_device));
+    const node_mask in_sync = set.announced().in_step & members;
+    return device.owner->resource_options.quorum == options::node_count::off ||
+           (is_quorum(device, count_votes(device, members, in_sync)) &&
+            is_redundant(device, members, in_sync));
+}
+
 bool members_have_quorum(const volume& device) {
     return is_quorum(device, votes_of_members(device));
 }

@@ -23,6 +23,9 @@ bool members_have_quorum(const volume& device);
 // The nodes satisfy quorum-minimum-redundancy.
 bool is_redundant(const volume& device, node_mask present, node_mask up_to_date);
 
+// The leader keeps its quorum and its minimum redundancy if it also drops this member.
+bool is_dispensable(const peer_volume& peer_device);
+
 // Updates volume_state::has_quorum by the connected nodes. A leader that meets newer data and
 // cannot outvote them is superseded.
 void judge_quorum(volume& device);

@@ -36,7 +36,7 @@ struct leader_volume {
     explicit leader_volume(reconcile_schedule& schedule) : set(schedule) {}
 
     replica_set set;
-    // These healthy disks were dropped. Requests wait until they report Outdated.
+    // A resize has dropped these healthy disks. Requests wait until they report Outdated.
     node_mask outdating = 0;
     // These nodes have left as Outdated, and were therefore not fenced.
     node_mask spared = 0;

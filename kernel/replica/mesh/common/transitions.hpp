@@ -20,7 +20,9 @@ void publish_role(machinery& resource, bool is_hidden = false);
 void drop_member(volume& device, node_mask nodes);
 // The local disk leaves its replica set, and marks the writes that have had no PEER_ACK.
 void leave_replica_set(volume& device);
-// Both steps, for a local disk that may lack a write.
+// Both steps, for a local disk that may lack a write. If its content is damaged, the caller must
+// first mark the range and call set_position(), or the disk joins again without a resync. The DRBD
+// 9 protocol undoes this on a Secondary, so a disk has to be detached there.
 void drop_own_disk(volume& device);
 
 // The disk is then equal to no other, and its next report waits for the store.
