@@ -76,6 +76,7 @@ NOT_FOREIGN = ("agent/drbdadm/command_line.hpp", "agent/drbdsetup/arguments.hpp"
 # A parser that is not in the table gives itself away by the name of a function.
 PARSER = re.compile(r"^(?:\[\[nodiscard\]\] )?(?:[\w:<>,&* ]+ )?(?:parse|decode)\w*\(", re.M)
 PARSERS_WITHIN = {
+    "kernel/replica/core/control_plane.hpp": "kernel/format/pair_superblock.hpp",
     "agent/status/event_reducer.hpp": "agent/status/event_lines.hpp",
     "agent/config/parser.hpp": "agent/config/reader.hpp",
     "agent/drbdsetup/engine_client.hpp": "kernel/control/protocol/reply.hpp",

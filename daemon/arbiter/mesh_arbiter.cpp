@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kernel/base/check.hpp"
+#include "kernel/base/marker.hpp"
 
 namespace lockstep::arbiter {
 
@@ -34,6 +35,8 @@ void mesh_arbiter::engine(const engine_facts& now) {
                                     !engine_->is_auto_promoted &&
                                     !may_have_given_way(*engine_, now) && !role_.is_demoting() &&
                                     !is_before(now.started + 2 * mesh_command_again_after);
+        marker("primary-has-given-way", is_same && engine_->primary && !role_.is_commanded() &&
+                                            may_have_given_way(*engine_, now));
         const bool was_asked = std::exchange(asked_to_step_down_, false);
         role_.set_demoted_by_hand(is_same && engine_->primary && settings_.automatic &&
                                   (was_asked || is_unexplained));

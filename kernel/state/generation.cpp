@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "kernel/base/marker.hpp"
+
 namespace lockstep::state {
 
 namespace {
@@ -193,6 +195,7 @@ new_generation generation_after(const volume_state& before, const volume_state& 
     const bool peer_has_error =
         after.role == role::primary && after.connection == connection::connected &&
         before.peer_disk == disk::up_to_date && after.peer_disk == disk::inconsistent;
+    marker("peer-error-under-pass-on", peer_has_error && !loses);
     if (!loses && !target_leaves && !peer_has_error && !begins_to_write_here_only(before, after)) {
         return new_generation::no;
     }

@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdlib>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/state/split_brain_policy.hpp"
 
 namespace lockstep::state {
@@ -44,6 +45,7 @@ bool has_only_begun_sync(const replica_record& older, const replica_record& newe
     // A resync that the newer node began in vain has moved its base into the history.
     const bool start_is_undone = found.correction == correction::own_start_undone ||
                                  found.correction == correction::peer_start_undone;
+    marker("resync-start-undone", start_is_undone && older.sync_is_unbroken);
     const std::uint64_t base = start_is_undone ? newer.uuids.history[0] : newer.uuids.bitmap;
     return older.sync_is_unbroken && !had_base && !newer.is_idle &&
            identity(older.uuids.current) == identity(base);

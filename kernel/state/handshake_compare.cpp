@@ -32,6 +32,7 @@
 //
 // "In common" includes empty slots: two fresh devices with different data are a split brain, as
 // the in-kernel DRBD sees them.
+#include "kernel/base/marker.hpp"
 #include "kernel/state/handshake.hpp"
 
 #include <array>
@@ -128,6 +129,8 @@ outcome same_but_peer_base(const view& at) {
 outcome same_with_primary(const view& at) {
     const bool here = at.input.self.role == role::primary;
     const bool there = at.input.peer.role == role::primary;
+    marker("old-version-between-lockstep-nodes",
+           (at.input.features & feature_wsame) == 0 && at.input.peer_is_lockstep);
     // Our own nodes know the rule, whatever version they have agreed on.
     if ((at.input.features & feature_wsame) == 0 && !at.input.peer_is_lockstep) {
         return comparison{compare_needs_feature, 41};
@@ -140,6 +143,7 @@ outcome same_with_primary(const view& at) {
         const replica_record& current = own_is_current ? at.input.self : at.input.peer;
         if (at.input.peer_is_lockstep && !current.crashed_primary &&
             own_is_current != (at.input.peer.disk == disk::up_to_date)) {
+            marker("returned-disk-of-second-primary");
             return comparison{own_is_current ? compare_bitmap : -compare_bitmap, 41};
         }
         return comparison{compare_split_brain_full, 41};

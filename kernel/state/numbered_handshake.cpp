@@ -28,6 +28,8 @@
 #include <cstdlib>
 #include <span>
 
+#include "kernel/base/marker.hpp"
+
 namespace lockstep::state {
 
 namespace {
@@ -182,6 +184,7 @@ void yield_to_primary(numbered_decision& decision, const handshake_input& input)
     const bool here = input.self.role == role::primary;
     const bool there = input.peer.role == role::primary;
     if (here || there) {
+        marker("frozen-primary-insists");
         decision.sync = here && there ? sync_role::none : role_by(here);
     }
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "kernel/base/marker.hpp"
+
 namespace lockstep::state {
 
 namespace {
@@ -105,6 +107,7 @@ peer_state_view look_at_peer_state(const peer_state_facts& facts) {
     }
     if (own.connection >= connection::connected && own.peer_disk == disk::failed &&
         reported.disk > disk::negotiating) {
+        marker("state-from-before-detach");
         // Said before it heard that we let its disk go: that has missed what was written since.
         view.peer_disk = disk::failed;
     }

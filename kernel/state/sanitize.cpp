@@ -1,4 +1,5 @@
 // What completes a state: the consequences that a wanted change has by necessity.
+#include "kernel/base/marker.hpp"
 #include "kernel/state/generation.hpp"
 #include "kernel/state/transition.hpp"
 
@@ -64,6 +65,7 @@ void forget_peer_without_connection(const volume_state& before, volume_state& at
     }
     // Let go as Outdated before it was compared, a disk is no better than it came.
     if (before.disk == disk::negotiating && at.disk == disk::outdated && context.negotiating) {
+        marker("outdated-while-negotiating");
         at.disk = std::min(at.disk, context.negotiating->disk);
     }
     // Another Primary goes on reading where it is in sync already: it has to be fenced, whatever

@@ -266,6 +266,8 @@ def once_failed(runner: Runner, jobs: int) -> int:
              if line and not line.startswith("#")]
 
     def one(words: str) -> str:
+        if "--reaches" not in words:
+            return "the line names no marker; add one to the repaired branch, and name it with --reaches"
         code, said = runner.once(shlex.split(words))
         return "" if code == 0 else said.strip() or f"ended with {code}"
 

@@ -48,7 +48,7 @@ inline struct mutants {
 # Both lean on clang-format. A step is a call or an assignment that stands by itself.
 BRANCH = re.compile(r"\bif \(")
 STEP = re.compile(r"[;{}](?:\s*//.*)*\n+ +(?=((?:\+\+|--)\w|[a-z][\w.:>\[\]-]*(?:\(| [|&+-]?=\s)))")
-NO_RULE = re.compile(r"[\w.>-]*\b(log|changed|changed_if|look_again|LOCKSTEP_REACHED)\(|\w+ = \d+,")
+NO_RULE = re.compile(r"[\w.>-]*\b(log|changed|changed_if|look_again|marker)\(|\w+ = \d+,")
 DECLARES = re.compile(r"[\w:*& ]+ =\s")
 
 

@@ -20,7 +20,8 @@ struct mesh_states final : state_rules {
 
     state::verdict change_all(machinery& resource, const state::state_change& wanted,
                               state::change_kind) const override {
-        set_suspension(resource, state::apply({resource.common, {}}, wanted));
+        const state::volume_state next = state::apply({resource.common, {}}, wanted);
+        set_suspension(resource, static_cast<const state::own_part&>(next));
         return state::verdict::success;
     }
 

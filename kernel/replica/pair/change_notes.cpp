@@ -1,5 +1,6 @@
 #include "kernel/replica/pair/change_notes.hpp"
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/core/peer/resync.hpp"
 #include "kernel/replica/core/volume.hpp"
 #include "kernel/replica/pair/control.hpp"
@@ -26,6 +27,8 @@ bool is_unconfirmed(const volume& target, const state::volume_state& before,
         worth_before(target, before) == disk::consistent ||
         ((before.connection < connection::connected || before.disk == disk::negotiating) &&
          before.peer_disk > disk::outdated);
+    marker("primary-disk-fails-before-comparison",
+           may_be_behind && after.peer_role == role::primary && after.peer_disk == disk::failed);
     // A Primary whose disk is just failing has not compared ours with its generation yet.
     const bool is_used_by_peer =
         after.peer_role == role::primary && after.peer_disk != disk::failed;
@@ -117,6 +120,7 @@ void note_lost_disk(volume& target, const state::volume_state& before,
     const bool went_on = before.role != role::primary && before.disk >= disk::consistent &&
                          target.disk->generation().bitmap != 0 &&
                          !has_no_own_changes(at_peer(target));
+    marker("lost-consistent-disk-was-newer", went_on && before.disk < disk::up_to_date);
     notes(at_peer(target)).is_out_for_lost_disk =
         (before.peer_disk == disk::outdated || went_on) &&
         before.connection < connection::connected &&

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
@@ -345,6 +346,7 @@ void command_queue::reply_received(std::int32_t code) {
         return;
     }
     if (disturbs_attach(all_.find(current.number), current.wanted)) {
+        marker("answer-meets-next-disk");
         // It was asked for the disk before this one. The peer ends it when it hears of that loss.
         finish(verdict::no_local_disk);
         return;

@@ -2,6 +2,7 @@
 
 #include <cerrno>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica::pair {
@@ -148,6 +149,7 @@ void check_complete(app_request& request) {
     // The disk of a source stays in use whatever it says: its second error is the application's.
     const bool is_hopeless = request.failures > 1 && request.local == local_part::failed &&
                              request.target->has_disk(state::disk::up_to_date);
+    marker("source-fails-write-twice", nowhere && is_hopeless);
     if ((nowhere && request.is_write() && !is_hopeless) || flushed_by_peer_only(request)) {
         all.writes.begin_again(request);
         return;

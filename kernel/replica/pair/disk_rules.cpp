@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/pair/promotion.hpp"
 #include "kernel/replica/pair/rules.hpp"
@@ -18,6 +19,9 @@ namespace {
 bool is_newest_copy(const volume& target, disk_management::failed_operation what) {
     const peer_volume& peer = at_peer(target);
     const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
+    marker("frozen-beside-second-primary",
+           is_frozen && peer.state.peer_role == state::role::primary);
+    marker("error-during-fencing", is_frozen && notes(peer).lacks_completed);
     // A second Primary writes to this disk even while our own I/O is frozen.
     const bool peer_may_have_all =
         is_frozen && !notes(peer).lacks_completed && peer.state.peer_role != state::role::primary;
@@ -100,6 +104,7 @@ struct pair_disks final : disk_rules {
             return refused(why.code, why.what, why.remedy);
         }
         if (notes(at_peer(target)).owes_comparison) {
+            marker("attach-before-last-answer");
             // Its answer, and the bitmap behind that, would be taken for those to this attach.
             return refused(
                 error_already_attached,

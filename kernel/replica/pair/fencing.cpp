@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/machinery/handler_retry.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/state/fence_answer.hpp"
@@ -361,6 +362,7 @@ void fencing::overruled() {
     }
     for (const subject each : all_subjects) {
         if (of(each) == standing::open) {
+            marker("resume-io-during-fencing");
             change_condition(each); // a late refusal must not undo the administrator's decision
             of(each) = standing::excused;
         }

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/state/attach_state.hpp"
 #include "kernel/state/generation.hpp"
@@ -163,6 +164,7 @@ void generations::make_new(volume& target) {
     // Such a disk completes no write alone, and DRBD 9's rules never make a newer disk the target.
     const bool was_numbered = peer_of(all_).link.rules.has_node_ids(); // the last connection
     if (was_numbered && target.state.disk == disk::inconsistent && !at_peer(target).connected()) {
+        marker("inconsistent-primary-alone");
         notes(target).new_generation_due = false;
         return;
     }

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/core/disk/logical_block.hpp"
 #include "kernel/replica/core/peer/handshake.hpp"
 #include "kernel/replica/pair/control.hpp"
@@ -198,6 +199,7 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
             peer_volume* const found = peer_.find(number);
             if (found != nullptr && peer_.link.up && peer_.link.serial == serial &&
                 notes(*found).states_received == count) {
+                marker("state-overtakes-answer");
                 state_received(*found, word);
             }
         });
@@ -333,6 +335,8 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
     }
     call_handlers(target, decision);
     if (decision.refused()) {
+        marker("inconsistent-source-refuses",
+               decision.refusal == state::refusal::source_inconsistent);
         const bool is_mutual = decision.refusal != state::refusal::target_is_primary &&
                                decision.refusal != state::refusal::source_inconsistent &&
                                !input.demotion_refused;
@@ -546,6 +550,7 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
         negotiated = alone ? alone->disk : disk::diskless;
     }
     if (notes(target).numbered.disk_is_untold) {
+        marker("both-attach-untold");
         negotiated = disk::negotiating; // the peer may have one by the time that it hears of ours
     }
     const auto adoption = state::adopt_peer_state(fresh, view, next, negotiated);

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/pair/promotion.hpp"
 
@@ -120,6 +121,7 @@ void numbered_reports::at_change(peer_volume& target, const state::volume_state&
         // The peer takes a generation only from a Primary. If our disk has failed during the
         // promotion, our last STATE has told the peer that this node is still Secondary.
         if (before.role != role::primary) {
+            marker("disk-fails-during-promotion");
             pair_of(all_).states.send_state(target);
         }
         send_presented(target);

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
@@ -91,6 +92,7 @@ void resync_control::begin_source(const run_id& run, int code) {
     // The target takes our generation. If we lost that, its Inconsistent disk would be the newer
     // one.
     if (peer_.is_numbered() && notes(found->own).unstored.current != 0) {
+        marker("generation-unstored-at-resync");
         pair_of(all_).generations.store(found->own, [this, run, code](bool stored) {
             if (stored) {
                 pair_of(all_).commands.when_answered(

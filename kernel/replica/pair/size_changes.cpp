@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/core/disk/logical_block.hpp"
 #include "kernel/replica/core/disk/volume_size.hpp"
 #include "kernel/replica/pair/control.hpp"
@@ -229,6 +230,7 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
         return;
     }
     if (exchanges_bitmaps(target.state.connection)) {
+        marker("resize-during-bitmap-exchange");
         end_move(target.own);
         pair_of(all_).states.drop_link(
             connection::network_failure,
@@ -240,6 +242,7 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     if (is_sync_source(target.state.connection) &&
         (run_notes(target).was_asked || target.peer.is_numbered()) &&
         target.state.peer_role != role::primary) {
+        marker("growth-during-requested-resync");
         end_move(target.own);
         pair_of(all_).states.drop_link(
             connection::network_failure,

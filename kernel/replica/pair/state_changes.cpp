@@ -7,6 +7,7 @@
 #include <fmt/compile.h>
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/machinery/state_log.hpp"
 #include "kernel/replica/pair/change_notes.hpp"
 #include "kernel/replica/pair/control.hpp"
@@ -109,6 +110,7 @@ verdict state_changes::try_change_all(const state::state_change& wanted,
             return one;
         }
         if (declares_old_data_good(*each, wanted)) {
+            marker("promotion-meets-old-disk");
             return verdict::no_up_to_date_disk;
         }
         if (one != verdict::nothing_to_do) {

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/pair/state_changes.hpp"
 #include "kernel/state/generation.hpp"
@@ -218,6 +219,7 @@ void state_changes::after_disk(volume& target, const state::volume_state& before
         // Lost while Negotiating, to data that are not the ones in use: there was no Failed.
         if (target.state.disk == disk::diskless && target.attaching == nullptr) {
             if (target.disk != nullptr) {
+                marker("disk-lost-while-negotiating");
                 all_.moves.disk_failed(target); // nobody else would end a change of the size
             }
             all_.bury(std::move(target.disk));

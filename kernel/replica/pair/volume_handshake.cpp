@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
@@ -59,6 +60,7 @@ void volume_handshake::enter_parameters(const std::function<void()>& before_volu
         // DRBD does not tell of a restart. Under protocol B that could cost flushed writes.
         const bool may_hide_restart =
             peer_.net.protocol == options::protocol::b && !peer_.handshake.peer_is_lockstep();
+        marker("restart-hidden-under-protocol-b", may_hide_restart && notes(each).left_unflushed);
         notes(each).lost_writes |=
             notes(each).left_unflushed && (peer_was_restarted(each) || may_hide_restart);
         if (needs_generation_for_marks(each)) {

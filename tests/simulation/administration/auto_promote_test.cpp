@@ -18,13 +18,13 @@ struct use_story : mesh_story {
     }
 
     fate use(unsigned id, operation op) {
-        const auto before = errors;
+        const auto before = errors();
         nodes[id]->device_in_use = true;
         submit(id, 0, op, 0, 8, true);
         const bool has_ended =
             run_until([&] { return nodes[id]->requests_open() == 0; }, replica::seconds(20));
         assert_string_equal(failure().c_str(), "");
-        return !has_ended ? fate::waits : errors == before ? fate::done : fate::failed;
+        return !has_ended ? fate::waits : errors() == before ? fate::done : fate::failed;
     }
     bool reads(unsigned id) { return use(id, operation::read) == fate::done; }
     bool writes(unsigned id) { return use(id, operation::write) == fate::done; }

@@ -27,7 +27,7 @@ struct hung_story : mesh_story {
                    op == operation::flush ? 0 : 8);
         }
         assert_true(run_until([this] { return nodes[0]->requests_open() == 0; }, seconds(60)));
-        assert_int_equal(errors, 0);
+        assert_int_equal(errors(), 0);
     }
 
     void move(unsigned from, unsigned to, instant limit) {
@@ -37,7 +37,7 @@ struct hung_story : mesh_story {
         submit(to, 0, operation::write, 0, 8, true);
         assert_true(run_until([&] { return nodes[to]->requests_open() == 0; }, limit));
         assert_in_range(events.now() - start, 0, limit);
-        assert_int_equal(errors, 0);
+        assert_int_equal(errors(), 0);
     }
 
     void recover(unsigned id) {

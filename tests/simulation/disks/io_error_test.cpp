@@ -544,11 +544,26 @@ void a_failed_flush_is_passed_on_to_the_peer(void**) {
     assert_int_equal(it.flushes_failed, 0);
 }
 
+// The peer's NEG_ACK arrives, and its STATE does not yet.
+void the_only_current_disk_stays_up_to_date_after_a_refused_write(void**) {
+    failing_pair it(on_io_error::pass_on);
+    it.net.faults.data_cut_from[story::b] = true;
+    it.break_writes(story::b);
+    it.write(story::a, 0, 0, 8);
+    it.wait_quiet();
+    it.expect(it.peer_disk_of(story::a) == disk::up_to_date, "the STATE has not arrived");
+    it.break_reads(story::a);
+    it.read(story::a, 0, 64, 8);
+    it.run_for(second / 10);
+    it.expect(it.disk_of(story::a) == disk::up_to_date, "the only current disk stays UpToDate");
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_write_error_of_the_primary),
+        cmocka_unit_test(the_only_current_disk_stays_up_to_date_after_a_refused_write),
         cmocka_unit_test(a_read_error_of_the_primary),
         cmocka_unit_test(a_write_error_of_the_secondary),
         cmocka_unit_test(a_read_error_of_the_secondary),

@@ -56,7 +56,7 @@ struct replay : pair_world {
     replay(const recording& said, std::uint32_t speaker, std::uint64_t current_uuid = 0)
         : pair_world(1, as_recorded()), peer(events, random, said, speaker) {
         nodes[0] = std::make_unique<node>(events, random, peer, 0, as_recorded());
-        nodes[0]->on_log = [this](unsigned, std::string_view text) { print(0, text); };
+        nodes[0]->on_log = [this](unsigned, std::string_view text) { say(0, text); };
         verbose = std::getenv("SIMULATION_VERBOSE") != nullptr;
         constexpr std::uint64_t sectors = 2048;
         nodes[0]->size_option[0] = sectors;

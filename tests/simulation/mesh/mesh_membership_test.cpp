@@ -36,7 +36,7 @@ struct three_hosts : mesh_story {
                 run_for(replica::milliseconds(3));
             }
             assert_true(write(0) == fate::done);
-            assert_int_equal(errors, 0);
+            assert_int_equal(errors(), 0);
         }
     }
 };

@@ -20,11 +20,11 @@ struct failing_disks : mesh_story {
                                           .spares_metadata = true};
     }
     bool reads(unsigned id) {
-        const auto before = completed;
+        const auto before = completed();
         submit(id, 0, operation::read, 0, 8);
         calm_down();
         assert_int_equal(nodes[id]->requests_open(), 0);
-        return completed > before;
+        return completed() > before;
     }
 };
 

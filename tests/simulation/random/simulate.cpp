@@ -18,6 +18,7 @@
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "random_run.hpp"
 #include "simulation/world/trace_digest.hpp"
 
@@ -31,9 +32,12 @@ struct totals {
     std::uint64_t crashes = 0;
     std::uint64_t promotions = 0;
     std::uint64_t failures = 0;
+    std::uint64_t reached_marker = 0;
 };
 
 std::uint64_t running_seed = 0;
+std::string wanted_marker;
+bool marker_is_reached = false; // by the running seed
 
 // Of the processor's time: a history takes some milliseconds, the longest ones seconds.
 constexpr itimerval time_max = {.it_interval = {}, .it_value = {.tv_sec = 300, .tv_usec = 0}};
@@ -170,6 +174,9 @@ int main(int argc, char** argv) try {
     app.add_option("--story", options.story, "how each round ends")
         ->check(
             CLI::IsMember({"resync", "demote", "alone", "forget", "detach", "takeover", "lie"}));
+    app.add_option(
+        "--reaches", wanted_marker,
+        "list the seeds that reach this marker of kernel/base/marker.hpp; fail if none does");
     app.add_flag("--verbose", options.verbose, "print the logs of both nodes");
     app.add_flag_callback(
         "--digest", [] { trace_digest = 0; }, "print a digest of each run, to compare two builds");
@@ -197,6 +204,7 @@ int main(int argc, char** argv) try {
     fmt::print("# from seed {} on\n", options.seed);
     const auto start = std::chrono::steady_clock::now();
     totals all;
+    lockstep::on_marker = [](std::string_view name) { marker_is_reached |= name == wanted_marker; };
     for (std::uint64_t index = 0; index < count && all.failures < failures_max; ++index) {
         if (seconds > 0 && seconds_since(start) > seconds) {
             break;
@@ -212,6 +220,10 @@ int main(int argc, char** argv) try {
             fmt::print("# digest of seed {}: {:016x}\n", options.seed,
                        std::exchange(*trace_digest, 0));
         }
+        if (std::exchange(marker_is_reached, false)) {
+            ++all.reached_marker;
+            fmt::print("# reached by seed {}\n", options.seed);
+        }
         ++all.runs;
         all.requests += result.requests;
         all.crashes += result.crashes;
@@ -222,6 +234,11 @@ int main(int argc, char** argv) try {
                        result.failure, command_of(options, argv[0], cluster));
         }
         ++options.seed;
+    }
+    if (!wanted_marker.empty() && all.reached_marker == 0) {
+        ++all.failures;
+        fmt::print("# no seed reaches the marker {}; search one with a larger --count\n",
+                   wanted_marker);
     }
     fmt::print("{} 1 - simulation of {} seeds keeps every promise\n",
                all.failures == 0 ? "ok" : "not ok", all.runs);

@@ -1,4 +1,6 @@
 // A crash or an error at any of the writes of a resize loses nothing.
+#include "simulation/world/checks.hpp"
+
 #include "simulation/stories/growing_pair.hpp"
 
 namespace {
@@ -550,7 +552,7 @@ void the_bitmap_of_a_growth_is_not_that_of_an_attach(void**) {
     it.run_for(50 * simulation::millisecond);
     it.net.faults.data_cut_from[1] = false;
     it.expect_within([&] { return it.state_of(0).disk == state::disk::up_to_date; }, "A has all");
-    it.expect(missing_on(it, 0, 0).empty(), "also what was written without its disk");
+    it.expect(simulation::missing_on(it, 0, 0).empty(), "also what was written without its disk");
     it.converge();
 }
 

@@ -122,7 +122,7 @@ struct mesh_story : mesh_world {
         if (nodes[id]->requests_open() != 0) {
             return fate::waits;
         }
-        return errors == before ? fate::done : fate::failed;
+        return errors() == before ? fate::done : fate::failed;
     }
 
     // Of node 2, behind its back; the Primary's verify has to find it.

@@ -5,6 +5,7 @@ warning; every word of DRBD 9 is in the list of those that are said not to be ha
 
 usage: proofs_test.py PRINT_TABLE TESTS WORDS.CPP
 """
+import glob
 import os
 import re
 import subprocess
@@ -38,8 +39,9 @@ def read(*parts):
 def source_of(tests, program):
     """The source of a test program, found by the CMakeLists.txt that names it."""
     room, _, rest = program.partition("_")
-    places = {"simulation": ("simulation", f"{rest}_test.cpp"),
-              "host": ("unit/host", f"{rest}.cpp"),
+    if room == "simulation":
+        return read(*glob.glob(f"{glob.escape(tests)}/simulation/*/{rest}_test.cpp"))
+    places = {"host": ("unit/host", f"{rest}.cpp"),
               "engine": ("unit/host", f"{program}.py"),
               "replica": ("unit/replica", f"{rest}_test.cpp")}
     return read(tests, *places[room])

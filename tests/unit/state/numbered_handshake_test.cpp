@@ -204,6 +204,14 @@ void a_primary_that_crashed_ahead_of_its_peer_yields_to_no_better_disk(void**) {
     assert_true(decided(was_primary, successor, {120, true}).amendment == amendment::none);
 }
 
+// The target will take the base as its generation, so the source must keep it.
+void a_source_that_crashed_keeps_the_base_for_an_outdated_target(void**) {
+    const party source{.uuids = {x, y}, .disk = disk::consistent};
+    const party target{.uuids = {x}, .disk = disk::outdated};
+    assert_true(decided(source, target).amendment == amendment::new_generation);
+    assert_true(decided(target, source).amendment == amendment::take_its_base);
+}
+
 } // namespace
 
 int main() {
@@ -211,6 +219,7 @@ int main() {
         cmocka_unit_test(each_rule_decides_its_meeting),
         cmocka_unit_test(what_both_have_changed_is_refused),
         cmocka_unit_test(an_end_that_was_missed_with_nothing_marked_does_not_take_us_back),
+        cmocka_unit_test(a_source_that_crashed_keeps_the_base_for_an_outdated_target),
         cmocka_unit_test(all_meetings_of_one_generation_end_alike_on_both_nodes),
         cmocka_unit_test(all_meetings_of_three_generations_end_alike_on_both_nodes),
         cmocka_unit_test(a_resync_that_is_broken_off_goes_on_by_its_bitmap),

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/core/application/read_path.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
@@ -147,6 +148,7 @@ void write_path::pump(volume& target) {
             return;
         }
         if (!cut_part(target, *request)) {
+            marker("no-request-part-free");
             // No part is free: serve_waiting() comes back. Epochs hold completed ones.
             part_wanted_ = true;
             context_.hurry_peers();

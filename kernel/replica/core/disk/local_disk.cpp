@@ -7,6 +7,7 @@
 #include <new>
 #include <utility>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/format/bitmap.hpp"
 #include "kernel/format/peer_bitmaps.hpp"
 #include "kernel/replica/core/disk/disks.hpp"
@@ -306,6 +307,7 @@ void local_disk::write_superblock() {
             return;
         }
         if (!stored) {
+            marker("bitmap-not-stored-at-demotion");
             // Only the activity log still tells what may differ, and it is read after a Primary.
             super.flags |= format::md_flag::primary_ind;
         }

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/core/application/write_path.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
@@ -113,6 +114,7 @@ void metadata_moves::begin(volume& target, const disk_properties& properties,
 void metadata_moves::check_drain(volume& target) {
     const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
     if (is_frozen && target.disk->log_is_held()) {
+        marker("resize-while-frozen");
         fail(target, {"the metadata can't change while writes are frozen",
                       {},
                       "see what the volume waits for (drbdsetup status --verbose), and try again "

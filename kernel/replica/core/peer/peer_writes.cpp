@@ -5,13 +5,13 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/core/disk/disks.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
 namespace lockstep::replica {
 
 using state::disk;
-using state::role;
 using wire::command;
 namespace data_flag = wire::data_flag;
 
@@ -267,6 +267,7 @@ void peer_writes::take_extents(peer_request& write) {
 
 void peer_writes::log_committed(volume& target) {
     if (target.failing_handler) {
+        marker("log-commit-on-failed-disk", !target.peer_waiting_log.empty());
         return; // The awaited generation may not be stored. disk_given_up() refuses these writes.
     }
     const std::uint64_t committed = target.disk->log->committed();

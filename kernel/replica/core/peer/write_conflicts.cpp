@@ -1,5 +1,6 @@
 #include "kernel/replica/core/peer/write_conflicts.hpp"
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
 namespace lockstep::replica {
@@ -73,8 +74,10 @@ write_conflicts::turn write_conflicts::judge(peer_request& write) {
 bool write_conflicts::writes_over(const app_request& write) {
     bool found = false;
     write.target->in_flight.for_each_overlap(
-        write.sector, write.sectors(),
-        [&](const interval_set::node& node) { found |= node.owner == nullptr && node.tag == 0; });
+        write.sector, write.sectors(), [&](const interval_set::node& node) {
+            marker("write-meets-scrub-lock", node.owner == nullptr && node.tag != 0);
+            found |= node.owner == nullptr && node.tag == 0;
+        });
     return found;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/mesh/drbd9/comparison.hpp"
 #include "kernel/replica/mesh/drbd9/links.hpp"
 #include "kernel/replica/mesh/drbd9/resyncs.hpp"
@@ -143,6 +144,7 @@ void lose_leader(machinery& all) {
     const peer& lost = *leader_of(all);
     set_leader(all, nullptr);
     if (lost.common.peer_role != role::primary) {
+        marker("leader-lost-after-demotion");
         return;
     }
     facts_of(all).lost_primary = {lost.writes.stream_position, lost.node_ids->peer};

@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/core/disk/volume_size.hpp"
 #include "kernel/replica/mesh/common/connections.hpp"
 #include "kernel/replica/mesh/common/primary_path.hpp"
@@ -147,6 +148,8 @@ disk state_outside_replica_set(const volume& device) {
         }
         const kinship found = kinship_of(received, own);
         is_behind |= found == kinship::newer;
+        marker("survivor-reconciles-elsewhere",
+               found == kinship::same && reconciles_elsewhere(device, received));
         may_lack_some |= found == kinship::same && reconciles_elsewhere(device, received);
         may_lack_some |=
             found == kinship::diverged && is_complete(received) && victim_of(each) == victim::self;

@@ -19,7 +19,7 @@ void invalidate_from(peer_volume& source, bool reset_bitmap, const on_outcome& d
 }
 
 static outcome may_invalidate_remote(const peer_volume& peer_device, bool reset_bitmap) {
-    if (const outcome judged = can_ask_to_invalidate(peer_device, reset_bitmap); !judged.ok) {
+    if (outcome judged = can_ask_to_invalidate(peer_device, reset_bitmap); !judged.ok) {
         return judged;
     }
     const report& received = *state_of(peer_device).received;

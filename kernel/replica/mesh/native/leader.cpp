@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/mesh/common/connections.hpp"
 #include "kernel/replica/mesh/common/quorum.hpp"
 #include "kernel/replica/mesh/common/records.hpp"
@@ -379,6 +380,8 @@ disk peer_disk_of(const peer_volume& peer_device, const report& received) {
     const bool is_older = received.roster == 0 &&
                           (state_of(device).membership.in_step & bit_of(peer_device)) == 0 &&
                           kinship_of(state_of(device), received) == kinship::newer;
+    marker("peer-does-not-know-it-is-behind",
+           is_behind && !is_older && disk_of(received) > disk::consistent);
     return is_behind || is_older ? std::min(disk_of(received), disk::consistent)
                                  : disk_of(received);
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
 
 namespace lockstep::replica::mesh::native {
@@ -27,6 +28,7 @@ bool recover_from_reconciliation(volume& device) {
         schedule_of(device).poll();
         return false;
     }
+    marker("source-lost-during-reconciliation");
     set_position(device, first_complete_rank + (device.owner->world.random_number() >> 32U));
     set_disk(device, disk::outdated);
     return true;

@@ -45,7 +45,7 @@ bool are_all_in_sync(const volume& device, bool skips_absent) {
 }
 
 outcome may_resize(const volume& device, const resize_arguments& arguments) {
-    if (const outcome judged = protocol_of(device).permits(operation::resize); !judged.ok) {
+    if (outcome judged = protocol_of(device).permits(operation::resize); !judged.ok) {
         return judged; // the protocol has changed during the command
     }
     if (!device.has_disk()) {
