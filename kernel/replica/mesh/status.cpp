@@ -1,5 +1,6 @@
 #include "kernel/replica/mesh/status.hpp"
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/machinery/waiting_reasons.hpp"
 #include "kernel/replica/mesh/common/primary_path.hpp"
 
@@ -69,6 +70,11 @@ static std::string_view most_urgent_reason(const volume& device) {
     if (node_of(device).forwarding.is_stalled()) {
         return "waiting for the other Primary, which carries out this node's requests; its status "
                "says why";
+    }
+    // A Primary that has served nothing yet is not suspended meanwhile.
+    if (role_of(device).view(device).lacks_data && service_of(device) == service::waits) {
+        marker("new-primary-waits-for-data");
+        return "no disk with the current data is reachable; attach a disk or connect a peer";
     }
     if (led_set(device).announced().in_step != 0 && service_of(device) == service::waits) {
         return "waiting for the other nodes to store the new replica set";
