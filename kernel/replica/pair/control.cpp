@@ -20,9 +20,6 @@ bool pair_control::begin_round(bool) {
 
 bool pair_control::end_round() {
     handshake.settle();
-    if (const char* const broken = pair::broken_local_invariant(all)) {
-        check_failed(broken, __FILE__, __LINE__);
-    }
     return false;
 }
 

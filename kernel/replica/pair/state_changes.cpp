@@ -11,6 +11,7 @@
 #include "kernel/replica/machinery/state_log.hpp"
 #include "kernel/replica/pair/change_notes.hpp"
 #include "kernel/replica/pair/control.hpp"
+#include "kernel/replica/pair/invariants.hpp"
 #include "kernel/state/attach_state.hpp"
 
 namespace lockstep::replica {
@@ -259,6 +260,11 @@ void state_changes::apply(std::vector<moved>& together) {
             }
         });
     }
+    all_.defer([this] {
+        if (const char* const broken = pair::broken_local_invariant(all_)) {
+            check_failed(broken, __FILE__, __LINE__);
+        }
+    });
     all_.world.changed();
 }
 
