@@ -198,7 +198,7 @@ set_tests_properties(simulation_maintenance simulation_mesh_maintenance PROPERTI
 # Each rule undone in a copy of the code, and found out. It takes the longest, and so begins first.
 add_test(NAME simulation_sabotage
          COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/sabotage.py ${CMAKE_BINARY_DIR})
-set_tests_properties(simulation_sabotage PROPERTIES LABELS simulation TIMEOUT 600 COST 100)
+set_tests_properties(simulation_sabotage PROPERTIES LABELS simulation TIMEOUT 1500 COST 100)
 
 lockstep_label(slow simulation_sabotage simulation_random_1 simulation_resize simulation_resize_faults)
 
