@@ -98,7 +98,7 @@ def allowed_by_the_page():
     """Room -> the rooms that it may use, directly or through them."""
     direct = {}
     with open(PAGE, encoding="utf-8") as file:
-        for line in file:
+        for line in file.read().partition("\n## Modules\n")[2].splitlines():
             row = ROW.match(line)
             if not row:
                 continue
