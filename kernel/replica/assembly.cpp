@@ -7,12 +7,9 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-
 static outcome may_become_mesh(const volume& target) {
     const machinery& all = *target.owner;
-    const bool is_primary = all.common.role == state::role::primary;
+    const bool is_primary = all.common.role == role::primary;
     const bool is_changing = (target.disk != nullptr && !target.has_disk()) ||
                              target.move != nullptr || target.resizing || target.removing ||
                              target.prepares_detach;
@@ -26,7 +23,7 @@ static outcome may_become_mesh(const volume& target) {
                        "the change needs a reconnect, and this Primary depends on its peer",
                        "demote it, or wait until it runs on a disk of its own that is UpToDate");
     }
-    if (is_primary && peer_of(all).common.peer_role == state::role::primary) {
+    if (is_primary && peer_of(all).common.peer_role == role::primary) {
         return refused(mesh::code_invalid,
                        "the change needs a reconnect, and both nodes are Primary",
                        "demote one of them first");

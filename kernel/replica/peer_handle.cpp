@@ -11,9 +11,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::verdict;
-
 // --- events of the link ---
 
 void peer_handle::link_established(bool resolve_conflicts) {
@@ -130,9 +127,9 @@ void peer_handle::invalidate_local(volume_number number, on_outcome done, bool r
         peer_volume& source = meant.of(target);
         if (target.disk == nullptr) {
             done(no_disk());
-        } else if (source.state.peer_disk != state::disk::up_to_date) {
-            done(outcome_of(source.connected() ? state::verdict::no_up_to_date_disk
-                                               : state::verdict::need_connection));
+        } else if (source.state.peer_disk != disk::up_to_date) {
+            done(outcome_of(source.connected() ? verdict::no_up_to_date_disk
+                                               : verdict::need_connection));
         } else {
             all.plane->commands.invalidate(target, &source, reset_bitmap, done);
         }
@@ -152,9 +149,8 @@ void peer_handle::pause_sync(volume_number number, on_outcome done) {
             done(refused(134, "Sync-pause flag is already set", "resume-sync clears it"));
             return;
         }
-        done(outcome_of(peer_.all.plane->states.change(peer_.of(target),
-                                                       state::state_change{}.with_paused_user(true),
-                                                       state::change_kind::soft)));
+        done(outcome_of(peer_.all.plane->states.change(
+            peer_.of(target), state_change{}.with_paused_user(true), state::change_kind::soft)));
     });
 }
 
@@ -174,8 +170,7 @@ void peer_handle::resume_sync(volume_number number, on_outcome done) {
             return;
         }
         done(outcome_of(peer_.all.plane->states.change(
-            peer_.of(target), state::state_change{}.with_paused_user(false),
-            state::change_kind::soft)));
+            peer_.of(target), state_change{}.with_paused_user(false), state::change_kind::soft)));
     });
 }
 

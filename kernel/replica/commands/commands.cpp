@@ -16,11 +16,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::role;
-using state::verdict;
-
 outcome resource::add_volume(volume_number number, std::uint32_t minor, bool is_client) {
     assembly& all = *parts_;
     if (all.find(number) != nullptr) {

@@ -13,9 +13,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::role;
-
 namespace {
 
 outcome refuse_stonith() {

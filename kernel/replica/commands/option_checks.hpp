@@ -3,13 +3,12 @@
 #pragma once
 
 #include "kernel/options/options.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/replica/resource.hpp"
 
 namespace lockstep::replica {
 
 class assembly;
-class peer;
-struct volume;
 
 outcome check_disk_options(const assembly& all, const volume& target,
                            const options::disk_options& wanted);

@@ -106,7 +106,7 @@ void resource::forget_peer(std::uint32_t node_id, on_outcome done) {
     } else if (mesh::any_volume(all, [](const volume& each) {
                    return each.disk != nullptr && !each.has_disk();
                })) {
-        judged = outcome_of(state::verdict::in_transient_state);
+        judged = outcome_of(verdict::in_transient_state);
     } else {
         judged = all.become_mesh();
     }
@@ -136,7 +136,7 @@ outcome peer_handle::change_volume_options(volume_number number, const options::
     }
     const bool changes_kind = all.mesh() != nullptr && is_client != there->is_client;
     if (changes_kind && is_client && there->connected() &&
-        there->state.peer_disk != state::disk::diskless) {
+        there->state.peer_disk != disk::diskless) {
         return refused(mesh::code_invalid, "the peer has a disk", "detach that first");
     }
     there->is_client = is_client;

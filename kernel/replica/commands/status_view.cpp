@@ -91,7 +91,7 @@ volume_status view_volume(const machinery& all, const volume& target) {
     out.volume = target.number;
     out.minor = target.minor;
     out.state = target.state;
-    out.is_detaching = target.state.disk == state::disk::failed && !target.io_error_seen;
+    out.is_detaching = target.state.disk == disk::failed && !target.io_error_seen;
     out.at.values.resize(target.at.size());
     for (const peer_volume* each : target.at) {
         out.at[each->peer.id] = view_peer_volume(*each);

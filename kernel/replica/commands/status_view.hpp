@@ -2,10 +2,9 @@
 #pragma once
 
 #include "kernel/replica/api/status.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
 
 resource_status view_status(const machinery& all);
 

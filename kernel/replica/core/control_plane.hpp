@@ -24,11 +24,6 @@
 
 namespace lockstep::replica {
 
-class machinery;
-class peer;
-struct peer_volume;
-struct volume;
-
 enum class write_answer : std::uint8_t {
     acknowledged,
     refused,

@@ -8,12 +8,9 @@
 #include <string_view>
 
 #include "kernel/replica/api/ports.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class resource_context;
-struct volume;
-struct peer_volume;
 
 class helpers {
 public:

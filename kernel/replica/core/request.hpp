@@ -13,16 +13,13 @@
 #include "kernel/replica/containers/buffer_pool.hpp"
 #include "kernel/replica/containers/interval_set.hpp"
 #include "kernel/replica/containers/intrusive_list.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/wire/payload.hpp"
 
 namespace lockstep::replica {
 
-struct volume;
-class write_path;
-struct peer_volume;
 struct epoch;
 struct peer_epoch;
-struct app_request;
 
 // The list of whoever makes the request wait (overlap, activity log, freeze ...).
 struct in_waiting {};

@@ -27,9 +27,6 @@
 
 namespace lockstep::replica {
 
-class machinery;
-class resource_context;
-
 struct volume_counters {
     std::uint64_t written_sectors = 0;
     std::uint64_t read_sectors = 0;

@@ -73,10 +73,10 @@ volume& machinery::add_volume(volume_number number, std::uint32_t minor) {
     const auto slot = std::find(is_taken.begin(), is_taken.end(), false) - is_taken.begin();
     auto made = std::make_unique<volume>(*this, number, minor, static_cast<std::size_t>(slot));
     made->state = common;
-    made->state.disk = state::disk::diskless;
+    made->state.disk = disk::diskless;
     for (peer* each : peers) {
         add_peer_volume(*made, *each);
-        made->at.back()->state.peer_disk = state::disk::unknown;
+        made->at.back()->state.peer_disk = disk::unknown;
     }
     return *volumes.emplace(number, std::move(made)).first->second;
 }

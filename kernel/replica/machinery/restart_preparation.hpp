@@ -6,10 +6,9 @@
 #include <vector>
 
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class resource_context;
 
 class restart_preparation {
 public:

@@ -8,9 +8,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-
 namespace {
 
 constexpr int error_cycle = 133;
@@ -87,7 +84,7 @@ void resync_order::look() {
             const bool wait = !may_sync(*each);
             for (peer_volume* there : each->at) {
                 if (wait != there->state.sync_paused_after) {
-                    all_.plane->states.change(*there, state::state_change{}.with_paused_after(wait),
+                    all_.plane->states.change(*there, state_change{}.with_paused_after(wait),
                                               state::change_kind::hard);
                     moved = true;
                 }

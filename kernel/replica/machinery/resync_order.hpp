@@ -10,11 +10,9 @@
 #include "kernel/base/error.hpp"
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
-struct volume;
 
 class resync_order {
 public:

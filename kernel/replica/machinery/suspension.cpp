@@ -49,7 +49,7 @@ suspension::suspension(machinery& all)
 
 void suspension::suspend(on_outcome done) {
     const outcome changed = outcome_of(all_.plane->states.change_all(
-        all_, state::state_change{}.with_suspended_user(true), state::change_kind::soft));
+        all_, state_change{}.with_suspended_user(true), state::change_kind::soft));
     if (!changed.ok || (!waits_for_local_disk(all_) && !waits_for_peer(all_))) {
         done(changed);
         return;

@@ -6,10 +6,9 @@
 
 #include "kernel/replica/api/outcome.hpp"
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
 
 class suspension {
 public:

@@ -7,8 +7,6 @@
 
 namespace lockstep::replica {
 
-using state::disk;
-
 namespace {
 
 outcome still_configured(std::string remedy) {

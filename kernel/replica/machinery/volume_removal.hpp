@@ -12,11 +12,9 @@
 
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/outcome.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
-struct volume;
 
 class volume_removal {
 public:

@@ -48,7 +48,7 @@ std::string operation_reason(const volume& target) {
     if (target.context.pauses_for_size(target)) {
         return "the size is changing";
     }
-    if (target.state.disk == state::disk::failed && target.disk != nullptr) {
+    if (target.state.disk == disk::failed && target.disk != nullptr) {
         return fmt::format("waiting for {} requests of the failed disk",
                            target.disk->outstanding());
     }

@@ -42,9 +42,9 @@ struct mesh_disks final : disk_rules {
 
     result<> metadata_stored(volume&, state::attached&) const override { return {}; }
 
-    state::verdict enter_service(volume& device, const state::attached& judged) const override {
+    verdict enter_service(volume& device, const state::attached& judged) const override {
         set_disk(device, protocol_of(device).state_at_attach(device, judged.disk));
-        return state::verdict::success;
+        return verdict::success;
     }
 
     bool pass_error_on(volume& device, disk_management::failed_operation what,

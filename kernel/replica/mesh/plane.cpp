@@ -22,7 +22,7 @@ plane::plane(machinery& owner)
 }
 
 void plane::replace_pair() {
-    if (resource.common.role == state::role::primary) {
+    if (resource.common.role == role::primary) {
         role.become_leader(resource, random_id(resource));
     }
     for (auto& [number, each] : resource.volumes) {
@@ -107,7 +107,7 @@ bool plane::end_round() {
 }
 
 bool plane::acts_as_primary() const {
-    return resource.common.role == state::role::primary || is_forwarder(resource);
+    return resource.common.role == role::primary || is_forwarder(resource);
 }
 
 void plane::describe(resource_status& status) const {

@@ -53,7 +53,7 @@ struct mesh_secondary final : secondary_rules {
         secondary_view found;
         found.has_writer = knows_primary(resource) || any_report(device, reports_membership) ||
                            std::ranges::any_of(resource.peers, [](const peer* each) {
-                               return each->common.peer_role == state::role::primary;
+                               return each->common.peer_role == role::primary;
                            });
         const peer_volume* const best = best_source(device);
         // The disk state may not yet follow from the last report.

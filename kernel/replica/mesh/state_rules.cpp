@@ -6,23 +6,22 @@ namespace {
 
 // The pair's table of transitions does not apply, so no change is refused.
 struct mesh_states final : state_rules {
-    state::verdict change(volume& device, const state::state_change& wanted,
-                          state::change_kind) const override {
+    verdict change(volume& device, const state_change& wanted, state::change_kind) const override {
         set_disk(device, state::apply({device.state, {}}, wanted).disk);
-        return state::verdict::success;
+        return verdict::success;
     }
 
-    state::verdict change(peer_volume& peer_device, const state::state_change& wanted,
-                          state::change_kind) const override {
+    verdict change(peer_volume& peer_device, const state_change& wanted,
+                   state::change_kind) const override {
         set_state(peer_device, state::apply(peer_device.whole_state(), wanted).towards_peer());
-        return state::verdict::success;
+        return verdict::success;
     }
 
-    state::verdict change_all(machinery& resource, const state::state_change& wanted,
-                              state::change_kind) const override {
+    verdict change_all(machinery& resource, const state_change& wanted,
+                       state::change_kind) const override {
         const state::volume_state next = state::apply({resource.common, {}}, wanted);
         set_suspension(resource, static_cast<const state::own_part&>(next));
-        return state::verdict::success;
+        return verdict::success;
     }
 
     void reconsider(machinery& resource) const override { schedule_of(resource).changed(); }

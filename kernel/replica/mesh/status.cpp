@@ -18,7 +18,7 @@ static state::peer_part shown_state(const peer_volume& peer_device) {
 
 static state::own_part shown_state(const volume& device) {
     state::own_part shown = device.state;
-    shown.role = is_forwarder(device) ? state::role::primary : shown.role;
+    shown.role = is_forwarder(device) ? role::primary : shown.role;
     if (device.owner->reports_as_drbd_9 && shown.disk == disk::consistent &&
         has_distant_primary(*device.owner)) {
         shown.disk = disk::outdated;
@@ -30,7 +30,7 @@ static state::role shown_role(const machinery& resource) {
     const candidacy* const attempt = role_of(resource).candidacy();
     return is_forwarder(resource) ||
                    (resource.reports_as_drbd_9 && attempt != nullptr && attempt->has_won)
-               ? state::role::primary
+               ? role::primary
                : resource.common.role;
 }
 

@@ -9,10 +9,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::role;
-
 namespace {
 
 disk worth_before(const volume& target, const state::volume_state& before) {

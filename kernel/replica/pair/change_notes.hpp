@@ -3,11 +3,10 @@
 // note is explained where it is kept, in volume.hpp and peer/peer_volume.hpp.
 #pragma once
 
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::replica {
-
-struct volume;
 
 void note_change(volume& target, const state::volume_state& before,
                  const state::volume_state& after);

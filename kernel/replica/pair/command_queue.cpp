@@ -10,22 +10,19 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::verdict;
 using wire::command;
 
 namespace {
 
 constexpr unsigned tries_max = 20;
 
-bool names_connection(const state::state_change& wanted) {
-    const auto field = state::state_change{}.with(connection::standalone).mask;
+bool names_connection(const state_change& wanted) {
+    const auto field = state_change{}.with(connection::standalone).mask;
     return (wanted.mask & field) != 0;
 }
 
-bool names_role(const state::state_change& wanted) {
-    const auto fields =
-        state::state_change{}.with(state::role::primary).with_peer(state::role::primary).mask;
+bool names_role(const state_change& wanted) {
+    const auto fields = state_change{}.with(role::primary).with_peer(role::primary).mask;
     return (wanted.mask & fields) != 0;
 }
 
@@ -39,8 +36,8 @@ bool sync_of_new_part_is_due(const peer_volume& target) {
 }
 
 // A verify or a full sync, of a disk whose comparison may begin a resync of its own.
-bool disturbs_attach(const volume* target, const state::state_change& wanted) {
-    return target != nullptr && target->state.disk == state::disk::negotiating &&
+bool disturbs_attach(const volume* target, const state_change& wanted) {
+    return target != nullptr && target->state.disk == disk::negotiating &&
            names_connection(wanted) &&
            state::apply(at_peer(*target).whole_state(), wanted).connection > connection::connected;
 }
@@ -49,33 +46,32 @@ bool disturbs_attach(const volume* target, const state::state_change& wanted) {
 bool compares_disk(const machinery& all) {
     return !peer_of(all).link.rules.peer_is_drbd_9 &&
            std::ranges::any_of(all.volumes, [](const auto& entry) {
-               return entry.second->state.disk == state::disk::negotiating;
+               return entry.second->state.disk == disk::negotiating;
            });
 }
 
 // Our demotion is not on disk yet. If both lost power now, we would be a Primary that crashed as
 // well, and could become the source. Only with protocol C do we have all that the other has
 // flushed.
-bool overtakes_demotion(const machinery& all, const state::state_change& wanted) {
+bool overtakes_demotion(const machinery& all, const state_change& wanted) {
     return names_role(wanted) && pair_of(all).unstored_demotions > 0 &&
            peer_of(all).net.protocol != options::protocol::c;
 }
 
 // A Primary would refuse that itself if it had heard already what has become of our disk.
-bool peer_gives_up_last_disk(const state::volume_state& now, const state::state_change& wanted) {
-    return now.peer_role == state::role::primary && now.disk < state::disk::up_to_date &&
-           now.peer_disk == state::disk::up_to_date &&
-           state::apply(now, wanted).peer_disk == state::disk::failed;
+bool peer_gives_up_last_disk(const state::volume_state& now, const state_change& wanted) {
+    return now.peer_role == role::primary && now.disk < disk::up_to_date &&
+           now.peer_disk == disk::up_to_date && state::apply(now, wanted).peer_disk == disk::failed;
 }
 
-bool starts_full_sync(const state::state_change& wanted) {
-    return wanted == state::state_change{}.with(connection::starting_sync_s) ||
-           wanted == state::state_change{}.with(connection::starting_sync_t);
+bool starts_full_sync(const state_change& wanted) {
+    return wanted == state_change{}.with(connection::starting_sync_s) ||
+           wanted == state_change{}.with(connection::starting_sync_t);
 }
 
 // A volume leaves the connection: it is taken out of the resource.
-bool is_removal(const state::state_change& wanted) {
-    return wanted == state::state_change{}.with(connection::wf_report_params);
+bool is_removal(const state_change& wanted) {
+    return wanted == state_change{}.with(connection::wf_report_params);
 }
 
 verdict verdict_of(vote given) {
@@ -100,13 +96,12 @@ command_queue::command_queue(machinery& all)
           }
       }) {}
 
-void command_queue::change_volume(volume& target, const state::state_change& wanted,
-                                  on_outcome done) {
+void command_queue::change_volume(volume& target, const state_change& wanted, on_outcome done) {
     jobs_.push_back({false, target.number, wanted, std::move(done), false, 0});
     next();
 }
 
-void command_queue::change_resource(const state::state_change& wanted, on_outcome done) {
+void command_queue::change_resource(const state_change& wanted, on_outcome done) {
     jobs_.push_back({true, 0, wanted, std::move(done), false, 0});
     next();
 }
@@ -179,7 +174,7 @@ void command_queue::begin(job& current) {
         return;
     }
     current.sent = true;
-    const state::state_change asked =
+    const state_change asked =
         peer_of(all_).link.rules.peer_is_drbd_9 ? state::to_drbd_9(current.wanted) : current.wanted;
     const wire::state_request request{asked.mask, asked.value};
     if (!current.whole_resource) {
@@ -216,8 +211,8 @@ void command_queue::propose(job& current) {
     }
     current.sent = true;
     // DRBD 9 compares the volumes whose disks are declared good together with the role.
-    const bool is_for_all = current.whole_resource || (names_role(current.wanted) &&
-                                                       all_.common.role != state::role::primary);
+    const bool is_for_all =
+        current.whole_resource || (names_role(current.wanted) && all_.common.role != role::primary);
     commits.prepare(is_for_all ? wire::whole_resource : current.number, current.wanted,
                     [this, &commits](vote given, const wire::twopc_reply&) {
                         const job& asked = jobs_.front();
@@ -233,7 +228,7 @@ void command_queue::propose(job& current) {
 
 // A verify or a full sync: while both nodes are Connected for the sync of a new part to begin. And
 // a change of roles, by which both decide who is its source.
-bool command_queue::disturbs_resize(const volume* target, const state::state_change& wanted) const {
+bool command_queue::disturbs_resize(const volume* target, const state_change& wanted) const {
     if (names_role(wanted) && std::ranges::any_of(all_.volumes, [](const auto& entry) {
             return at_peer(*entry.second).connected() && resizes(*entry.second);
         })) {
@@ -315,8 +310,7 @@ bool command_queue::asks_to_part() const {
 
 bool command_queue::asks_to_detach(const volume& target) const {
     return asks_about(target) &&
-           state::apply(at_peer(target).whole_state(), jobs_.front().wanted).disk ==
-               state::disk::failed;
+           state::apply(at_peer(target).whole_state(), jobs_.front().wanted).disk == disk::failed;
 }
 
 void command_queue::reply_received(std::int32_t code) {
@@ -386,9 +380,8 @@ void command_queue::link_lost() {
     });
 }
 
-std::optional<state::state_change>
-command_queue::wish_of_peer(const wire::state_request& request) const {
-    const state::state_change asked{request.mask, request.value};
+std::optional<state_change> command_queue::wish_of_peer(const wire::state_request& request) const {
+    const state_change asked{request.mask, request.value};
     return state::to_peer_view(peer_of(all_).link.rules.peer_is_drbd_9 ? state::from_drbd_9(asked)
                                                                        : asked);
 }
@@ -416,7 +409,7 @@ void command_queue::answer_when_stored(volume_number number, bool is_connection,
                                        bool after_demotion) {
     const bool falls_behind = std::ranges::any_of(all_.volumes, [](const auto& entry) {
         const volume& each = *entry.second;
-        return each.disk != nullptr && each.state.disk == state::disk::outdated &&
+        return each.disk != nullptr && each.state.disk == disk::outdated &&
                each.disk->superblock_dirty();
     });
     if (result < verdict::success || !(falls_behind || after_demotion)) {
@@ -479,21 +472,21 @@ void command_queue::request_received(volume& target, const wire::state_request& 
 
 // A fact rather than a question: the peer's disk is gone, and it takes its volume away whatever the
 // answer is.
-bool command_queue::peer_removes(const volume& target, const state::state_change& wanted) {
+bool command_queue::peer_removes(const volume& target, const state_change& wanted) {
     return is_removal(wanted) && at_peer(target).connected() &&
-           at_peer(target).state.peer_disk < state::disk::inconsistent;
+           at_peer(target).state.peer_disk < disk::inconsistent;
 }
 
 // It was asked before the peer heard that the volume is gone. A disk there is no business of ours
 // any more.
 void command_queue::request_for_missing(volume_number number, const wire::state_request& request) {
-    const auto disks = state::state_change{}.with(state::disk::up_to_date).mask;
+    const auto disks = state_change{}.with(disk::up_to_date).mask;
     answer(number, false,
            (request.mask & ~disks) == 0 ? verdict::success : verdict::need_connection);
 }
 
-void command_queue::proposal_received(volume_number about, const state::state_change& asked) {
-    const state::state_change on_wire = state::to_drbd_9(asked);
+void command_queue::proposal_received(volume_number about, const state_change& asked) {
+    const state_change on_wire = state::to_drbd_9(asked);
     const wire::state_request request{on_wire.mask, on_wire.value};
     if (volume* const target = all_.find(about)) {
         request_received(*target, request);
@@ -514,11 +507,11 @@ void command_queue::proposal_received(volume_number about, const state::state_ch
 }
 
 // By force it says UpToDate of all its disks, and means those that need it.
-verdict command_queue::grant_role(const state::state_change& wanted) {
+verdict command_queue::grant_role(const state_change& wanted) {
     const auto needs_force = [](const volume& each) {
         const state::disk there = at_peer(each).state.peer_disk;
-        return there >= state::disk::inconsistent && there < state::disk::up_to_date &&
-               each.state.disk < state::disk::up_to_date;
+        return there >= disk::inconsistent && there < disk::up_to_date &&
+               each.state.disk < disk::up_to_date;
     };
     volume* meant = nullptr;
     for (auto& [number, each] : all_.volumes) {

@@ -11,13 +11,11 @@
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/outcome.hpp"
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/transition.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
-struct volume;
 
 class command_queue {
 public:

@@ -10,11 +10,6 @@
 
 namespace lockstep::replica::pair {
 
-using state::connection;
-using state::disk;
-using state::role;
-using state::verdict;
-
 namespace {
 
 // It is Outdated unless the peer, with which it is being compared, says that it has everything.
@@ -68,7 +63,7 @@ struct pair_commands final : command_rules {
         }
         const bool without_data = all.common.suspended_no_data;
         pair_of(all).fencing.overruled();
-        const auto result = pair_of(all).states.change_all(state::state_change{}
+        const auto result = pair_of(all).states.change_all(state_change{}
                                                                .with_suspended_user(false)
                                                                .with_suspended_no_data(false)
                                                                .with_suspended_fencing(false),
@@ -97,7 +92,7 @@ struct pair_commands final : command_rules {
             outdate_negotiating(target, done);
         } else {
             pair_of(*target.owner)
-                .commands.change_volume(target, state::state_change{}.with(disk::outdated), done);
+                .commands.change_volume(target, state_change{}.with(disk::outdated), done);
         }
     }
 
@@ -107,7 +102,7 @@ struct pair_commands final : command_rules {
         if (!at_peer(target).connected()) {
             // Without a peer it is a mark for later: everything is out of sync.
             const auto result = pair_of(all).states.change(
-                target, state::state_change{}.with(disk::inconsistent), state::change_kind::soft);
+                target, state_change{}.with(disk::inconsistent), state::change_kind::soft);
             if (result >= verdict::success && target.disk != nullptr && reset_bitmap) {
                 target.disk->bits.set_all();
                 target.disk->bits.mark_all_dirty();
@@ -120,8 +115,8 @@ struct pair_commands final : command_rules {
             done(scrub::overwrite_own_marked_blocks(at_peer(target)));
             return;
         }
-        pair_of(all).commands.change_volume(
-            target, state::state_change{}.with(connection::starting_sync_t), done);
+        pair_of(all).commands.change_volume(target,
+                                            state_change{}.with(connection::starting_sync_t), done);
     }
 
     void invalidate_remote(peer_volume& there, bool reset_bitmap,
@@ -151,8 +146,8 @@ struct pair_commands final : command_rules {
             done({});
             return;
         }
-        pair_of(all).commands.change_volume(
-            target, state::state_change{}.with(connection::starting_sync_s), done);
+        pair_of(all).commands.change_volume(target,
+                                            state_change{}.with(connection::starting_sync_s), done);
     }
 
     void new_current_uuid(volume& target, bool clear_bitmap,
@@ -182,7 +177,7 @@ struct pair_commands final : command_rules {
                 notes(at_peer(target)).uuids->bitmap = 0;
             }
             pair_of(all).states.change(
-                target, state::state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
+                target, state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
                 state::change_kind::hard);
         }
         own.store_superblock([done](bool stored) {
@@ -209,8 +204,7 @@ struct pair_commands final : command_rules {
             return;
         }
         pair_of(*target.owner)
-            .commands.change_volume(target,
-                                    state::state_change{}.with(connection::wf_report_params),
+            .commands.change_volume(target, state_change{}.with(connection::wf_report_params),
                                     [then](const outcome&) { then(); });
     }
 

@@ -19,17 +19,16 @@ bool needs_generation(const app_request& write) {
     const volume& target = *write.target;
     const state::connection now = at_peer(target).state.connection;
     return write.at[only_peer].net == net_part::failed && write.is_write() &&
-           write.local == local_part::done &&
-           (now == state::connection::connected || is_verify(now)) &&
-           target.has_disk(state::disk::up_to_date) && !target.state.suspended_fencing &&
+           write.local == local_part::done && (now == connection::connected || is_verify(now)) &&
+           target.has_disk(disk::up_to_date) && !target.state.suspended_fencing &&
            target.disk->generation().bitmap == 0 &&
            target.disk->bits.any_in(write.sector, write.sectors());
 }
 
 bool is_passed_on(const app_request& flush) {
     const volume& target = *flush.target;
-    return target.state.disk == state::disk::inconsistent && !flush.at[only_peer].lacks_it &&
-           at_peer(target).state.peer_disk == state::disk::up_to_date;
+    return target.state.disk == disk::inconsistent && !flush.at[only_peer].lacks_it &&
+           at_peer(target).state.peer_disk == disk::up_to_date;
 }
 
 bool gate_closed(const app_request& request) {
@@ -59,19 +58,18 @@ bool gate_closed(const app_request& request) {
 bool kept_nowhere(const app_request& write) {
     const machinery& all = *write.target->owner;
     const volume& target = *write.target;
-    const bool by_target = write.local == local_part::failed &&
-                           write.at[only_peer].net != net_part::failed &&
-                           write.at[only_peer].may_set_in_sync &&
-                           at_peer(target).state.peer_disk < state::disk::up_to_date;
+    const bool by_target =
+        write.local == local_part::failed && write.at[only_peer].net != net_part::failed &&
+        write.at[only_peer].may_set_in_sync && at_peer(target).state.peer_disk < disk::up_to_date;
     const bool on_source =
         write.local == local_part::failed && write.at[only_peer].net != net_part::none &&
-        write.at[only_peer].net != net_part::failed && target.has_disk(state::disk::up_to_date) &&
-        (write.is_write() || at_peer(target).state.peer_disk < state::disk::up_to_date);
+        write.at[only_peer].net != net_part::failed && target.has_disk(disk::up_to_date) &&
+        (write.is_write() || at_peer(target).state.peer_disk < disk::up_to_date);
     const bool here_only = write.local == local_part::done && write.at[only_peer].lacks_it;
     // Of a disk that has failed since its superblock tells what it was.
-    const bool was_target = target.disk != nullptr && target.state.disk == state::disk::failed &&
+    const bool was_target = target.disk != nullptr && target.state.disk == disk::failed &&
                             !target.disk->super.has(format::md_flag::was_up_to_date);
-    const bool is_target = target.has_disk() && !target.has_disk(state::disk::up_to_date);
+    const bool is_target = target.has_disk() && !target.has_disk(disk::up_to_date);
     const bool by_own_target = here_only && (is_target || was_target);
     const bool generation_lacks = write.disk_was_lost || notes(target).unstored.current != 0 ||
                                   notes(target).new_generation_due;
@@ -83,7 +81,7 @@ bool kept_nowhere(const app_request& write) {
     const bool by_own_disk = there_only && (pair_of(all).fencing.unanswered() || not_noted);
     // It was sent while we had no disk, and the one that was attached since counts without it.
     const bool before_attach =
-        there_only && write.local == local_part::none && target.has_disk(state::disk::up_to_date);
+        there_only && write.local == local_part::none && target.has_disk(disk::up_to_date);
     return on_source || by_own_target || by_lost_disk ||
            (write.is_write() && (by_target || by_own_disk || before_attach));
 }
@@ -103,7 +101,7 @@ void lean_flush_on_peer(app_request& flush) {
     machinery& all = *flush.target->owner;
     const volume& target = *flush.target;
     const bool reaches_peer = peer_of(all).link.up && sends_data(at_peer(target).state);
-    if (!reaches_peer && !target.has_disk(state::disk::up_to_date)) {
+    if (!reaches_peer && !target.has_disk(disk::up_to_date)) {
         all.writes.begin_again(flush); // what was acknowledged may be gone with both
         return;
     }
@@ -148,7 +146,7 @@ void check_complete(app_request& request) {
     const bool nowhere = kept_nowhere(request);
     // The disk of a source stays in use whatever it says: its second error is the application's.
     const bool is_hopeless = request.failures > 1 && request.local == local_part::failed &&
-                             request.target->has_disk(state::disk::up_to_date);
+                             request.target->has_disk(disk::up_to_date);
     marker("source-fails-write-twice", nowhere && is_hopeless);
     if ((nowhere && request.is_write() && !is_hopeless) || flushed_by_peer_only(request)) {
         all.writes.begin_again(request);

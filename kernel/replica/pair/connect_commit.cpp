@@ -9,9 +9,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::role;
-
 namespace {
 
 // DRBD 9's default of twopc-timeout. Before it votes it may store a whole bitmap.
@@ -49,7 +46,7 @@ void connect_commit::begin() {
     await(step::awaits_states, 2 * peer_.handshake.patience());
     pair_of(all_).handshake.enter_parameters([this] {
         const auto wanted =
-            state::state_change{}.with(connection::wf_report_params).with(all_.common.role);
+            state_change{}.with(connection::wf_report_params).with(all_.common.role);
         pair_of(all_).commits.prepare(wire::whole_resource, wanted,
                                       [this](vote given, const wire::twopc_reply& reply) {
                                           vote_of_peer_ = given;

@@ -8,9 +8,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-
 namespace {
 
 bool has_disk(const volume& target) {

@@ -7,10 +7,9 @@
 
 #include <string>
 
-namespace lockstep::replica {
+#include "kernel/replica/core/parts.hpp"
 
-class machinery;
-struct volume;
+namespace lockstep::replica {
 
 class continuity {
 public:

@@ -10,8 +10,6 @@
 
 namespace lockstep::replica::pair {
 
-using state::disk;
-
 namespace {
 
 // The only current copy stays UpToDate, or the next resync would overwrite it with the peer's older
@@ -19,12 +17,11 @@ namespace {
 bool is_newest_copy(const volume& target, disk_management::failed_operation what) {
     const peer_volume& peer = at_peer(target);
     const bool is_frozen = target.state.suspended_fencing || target.state.suspended_no_data;
-    marker("frozen-beside-second-primary",
-           is_frozen && peer.state.peer_role == state::role::primary);
+    marker("frozen-beside-second-primary", is_frozen && peer.state.peer_role == role::primary);
     marker("error-during-fencing", is_frozen && notes(peer).lacks_completed);
     // A second Primary writes to this disk even while our own I/O is frozen.
     const bool peer_may_have_all =
-        is_frozen && !notes(peer).lacks_completed && peer.state.peer_role != state::role::primary;
+        is_frozen && !notes(peer).lacks_completed && peer.state.peer_role != role::primary;
     const bool peer_is_behind =
         notes(peer).has_refused ||
         (peer.state.peer_disk != disk::up_to_date &&
@@ -36,7 +33,7 @@ bool is_newest_copy(const volume& target, disk_management::failed_operation what
 // Of what a Primary has acknowledged nothing may be on its own disk alone when that is let go.
 void lean_on_peer(volume& target, std::function<void()> then) {
     machinery& all = *target.owner;
-    const bool counted = all.common.role == state::role::primary && target.counts_here();
+    const bool counted = all.common.role == role::primary && target.counts_here();
     if (!counted || !peer_of(all).link.up || !sends_data(at_peer(target).state)) {
         then();
         return;
@@ -51,7 +48,7 @@ constexpr int error_connected = 151;
 // for the comparison.
 bool is_never_compared(const machinery& all) {
     return peer_of(all).link.rules.peer_is_drbd_9 && !peer_of(all).is_numbered() &&
-           all.common.role == state::role::primary;
+           all.common.role == role::primary;
 }
 
 error never_compared() {
@@ -66,13 +63,13 @@ result<> check_generation(const volume& target) {
     const std::uint64_t own = target.disk->super.uuids.current;
     const bool alone = at_peer(target).state.peer_disk != disk::up_to_date;
     const bool lacks_writes =
-        notes(target).peer_is_ahead && alone && target.state.role == state::role::primary;
+        notes(target).peer_is_ahead && alone && target.state.role == role::primary;
     // The peer has made a generation for what was to come without this disk, and nothing came.
     const bool nothing_since =
         notes(target).presented_before != 0 && !notes(target).peer_is_ahead &&
         state::identity(notes(target).presented_before) == state::identity(own);
     // The Primary judges that one itself: what it had told a restarted engine may be an old disk's.
-    const bool goes_on_from_it = target.state.role != state::role::primary &&
+    const bool goes_on_from_it = target.state.role != role::primary &&
                                  target.disk->super.uuids.bitmap != 0 &&
                                  state::identity(target.disk->super.uuids.bitmap) ==
                                      state::identity(notes(target).effective_generation);
@@ -94,7 +91,7 @@ std::uint64_t size_to_keep(const volume& target) {
     const peer_volume& there = at_peer(target);
     const bool peer_is_blank = there.state.peer_disk == disk::inconsistent && notes(there).uuids &&
                                notes(there).uuids->current == state::uuid_just_created;
-    return peer_is_blank && target.state.role != state::role::primary ? 0 : target.size_sectors;
+    return peer_is_blank && target.state.role != role::primary ? 0 : target.size_sectors;
 }
 
 struct pair_disks final : disk_rules {
@@ -180,7 +177,7 @@ struct pair_disks final : disk_rules {
         return {};
     }
 
-    state::verdict enter_service(volume& target, const state::attached& judged) const override {
+    verdict enter_service(volume& target, const state::attached& judged) const override {
         machinery& all = *target.owner;
         const local_disk& own = *target.disk;
         if (!at_peer(target).connected() && own.bits.bits() > 0 &&
@@ -190,18 +187,17 @@ struct pair_disks final : disk_rules {
         }
         notes(target).negotiated_disk = judged.disk;
         notes(at_peer(target)).negotiated_peer_disk = judged.peer_disk;
-        state::state_change wanted;
+        state_change wanted;
         if (judged.negotiate) {
             wanted = wanted.with(disk::negotiating);
         } else {
             wanted = wanted.with(judged.disk);
-            if (at_peer(target).state.connection < state::connection::connected) {
+            if (at_peer(target).state.connection < connection::connected) {
                 wanted = wanted.with_peer(judged.peer_disk);
             }
         }
-        const state::verdict result =
-            pair_of(all).states.change(target, wanted, state::change_kind::hard);
-        if (result >= state::verdict::success) {
+        const verdict result = pair_of(all).states.change(target, wanted, state::change_kind::hard);
+        if (result >= verdict::success) {
             pair_of(all).continuity.disk_attached();
         }
         return result;
@@ -234,7 +230,7 @@ struct pair_disks final : disk_rules {
             // Which of the writes before a failed flush are lost nobody knows.
             notes(target).errors_noted = what != disk_management::failed_operation::flush &&
                                          target.state.disk == disk::up_to_date;
-            pair_of(all).states.change(target, state::state_change{}.with(disk::inconsistent),
+            pair_of(all).states.change(target, state_change{}.with(disk::inconsistent),
                                        state::change_kind::hard);
             if (target.state.disk == disk::inconsistent) {
                 pair_of(all).generations.store(target, [](bool) {});
@@ -255,8 +251,8 @@ struct pair_disks final : disk_rules {
         lean_on_peer(target, [&all, number = target.number, judged] {
             volume* const found = all.find(number);
             if (found != nullptr && found->disk != nullptr) {
-                pair_of(all).commands.change_volume(
-                    *found, state::state_change{}.with(disk::failed), judged);
+                pair_of(all).commands.change_volume(*found, state_change{}.with(disk::failed),
+                                                    judged);
             } else {
                 judged({}); // it has failed meanwhile
             }
@@ -275,8 +271,8 @@ struct pair_disks final : disk_rules {
     // acknowledgements.
     bool move_needs_links(const volume& target) const override {
         const state::peer_part& there = at_peer(target).state;
-        return there.peer_role == state::role::primary &&
-               there.peer_disk >= state::disk::inconsistent && target.disk->log_is_held();
+        return there.peer_role == role::primary && there.peer_disk >= disk::inconsistent &&
+               target.disk->log_is_held();
     }
 };
 

@@ -49,12 +49,10 @@
 
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
-struct volume;
 
 class fencing {
 public:

@@ -14,8 +14,7 @@ static void read_block(peer_volume& target) {
 bool generation_probe::is_needed(const peer_volume& target) const {
     const bool may_be_undone = follows_resync_ && target.peer.net.protocol != options::protocol::c;
     return (!target.own.has_disk() || may_be_undone) && target.peer.link.up && target.connected() &&
-           target.state.peer_disk == state::disk::up_to_date &&
-           !target.peer.handshake.peer_is_lockstep();
+           target.state.peer_disk == disk::up_to_date && !target.peer.handshake.peer_is_lockstep();
 }
 
 bool generation_probe::holds_up(peer_volume& target) {
@@ -59,13 +58,13 @@ void generation_probe::answered(peer_volume& target, write_path& writes) {
 
 void generation_probe::at_change(const state::volume_state& before,
                                  const state::volume_state& after) {
-    if (is_resync_running(before.connection) && before.disk < state::disk::up_to_date &&
-        after.disk == state::disk::up_to_date) {
+    if (is_resync_running(before.connection) && before.disk < disk::up_to_date &&
+        after.disk == disk::up_to_date) {
         follows_resync_ = true;
     }
-    is_due_ |= before.disk >= state::disk::inconsistent || before.role != after.role ||
+    is_due_ |= before.disk >= disk::inconsistent || before.role != after.role ||
                before.peer_disk != after.peer_disk;
-    if (after.connection < state::connection::connected) {
+    if (after.connection < connection::connected) {
         unanswered_ = 0;
         follows_resync_ = false;
     }

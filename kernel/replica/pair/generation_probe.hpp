@@ -8,13 +8,11 @@
 
 #include <cstdint>
 
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/types.hpp"
 #include "kernel/wire/io_payloads.hpp"
 
 namespace lockstep::replica {
-
-struct peer_volume;
-class write_path;
 
 class generation_probe {
 public:

@@ -12,10 +12,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::role;
-
 namespace {
 
 bool fences_disks(const volume& target) {

@@ -5,13 +5,11 @@
 
 #include <functional>
 
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/generation.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
-struct volume;
 
 class generations {
 public:

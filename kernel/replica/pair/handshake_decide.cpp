@@ -12,10 +12,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::role;
-
 // The peer had no disk, and attaches one that does not go on from what was presented here last: it
 // is an old one.
 static bool attaches_other_data(const peer_volume& target, const wire::uuids& uuids) {
@@ -150,9 +146,9 @@ void volume_handshake::skip_initial_sync(peer_volume& target, const wire::uuids&
         state::accept_skipped_sync(own.generation(), uuids.current, target.own.state.role));
     own.store_bitmap([](bool) {});
     own.store_superblock([](bool) {});
-    pair_of(all_).states.change(
-        target, state::state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
-        state::change_kind::hard);
+    pair_of(all_).states.change(target,
+                                state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
+                                state::change_kind::hard);
     // An older STATE of ours may be on its way to the peer.
     pair_of(all_).states.send_state(target);
 }
@@ -357,14 +353,14 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
             return false;
         case state::refusal_consequence::fail_own_disk:
             target.own.io_error_seen = false;
-            pair_of(all_).states.change(target, state::state_change{}.with(disk::failed),
+            pair_of(all_).states.change(target, state_change{}.with(disk::failed),
                                         state::change_kind::hard);
             return false;
         case state::refusal_consequence::peer_attach_aborted:
             // It decides alike, and drops its disk; but first it has to hear of ours.
             pair_of(all_).states.send_uuids(target);
             pair_of(all_).states.send_state(target);
-            pair_of(all_).states.change(target, state::state_change{}.with_peer(disk::diskless),
+            pair_of(all_).states.change(target, state_change{}.with_peer(disk::diskless),
                                         state::change_kind::hard);
             return false;
         }
@@ -445,9 +441,9 @@ void volume_handshake::mark_all(peer_volume& target, const state::peer_state_fac
 // A change of role waits for the end of a handshake, since the peer decides by the role that it was
 // sent. This one follows from the decision, which the peer makes alike; it hears of it afterwards.
 bool volume_handshake::demote_victim() {
-    const auto verdict = pair_of(all_).states.change_all(
-        state::state_change{}.with(role::secondary), state::change_kind::by_handshake);
-    if (verdict < state::verdict::success) {
+    const auto verdict = pair_of(all_).states.change_all(state_change{}.with(role::secondary),
+                                                         state::change_kind::by_handshake);
+    if (verdict < verdict::success) {
         return false;
     }
     demoted_in_link_ = peer_.link.serial;
@@ -505,7 +501,7 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
             pair_of(all_).generations.make_new(target.own);
             notes(target.own).generation_is_idle = target.own.state.suspended_fencing;
         }
-        pair_of(all_).states.change_all(state::state_change{}.with_suspended_no_data(false),
+        pair_of(all_).states.change_all(state_change{}.with_suspended_no_data(false),
                                         state::change_kind::hard);
         if (!all_.common.suspended()) {
             pair_of(all_).generations.make_due(); // the other volumes go on as well
@@ -555,7 +551,7 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
     }
     const auto adoption = state::adopt_peer_state(fresh, view, next, negotiated);
     const auto verdict = pair_of(all_).states.change(target, adoption.wanted, adoption.kind);
-    if (verdict < state::verdict::success) {
+    if (verdict < verdict::success) {
         peer_.disconnect_at_once(
             fmt::format("the peer's state was rejected: {}", state::text(verdict)));
         return;

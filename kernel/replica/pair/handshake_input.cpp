@@ -5,10 +5,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::role;
-
 // It gets our UUIDS after the decision.
 static bool attaches_disk(const peer_volume& target) {
     return target.connected() && target.state.peer_disk == disk::diskless;

@@ -6,10 +6,6 @@ namespace lockstep::replica::pair {
 
 namespace {
 
-using state::connection;
-using state::disk;
-using state::role;
-
 const char* broken_connection_invariant(const peer_volume& remote) {
     const state::peer_part& now = remote.state;
     if (!remote.connected()) {

@@ -1,9 +1,9 @@
 // The rules that the state of a pair obeys between events.
 #pragma once
 
-namespace lockstep::replica {
-class machinery;
-} // namespace lockstep::replica
+#include "kernel/replica/core/parts.hpp"
+
+namespace lockstep::replica {} // namespace lockstep::replica
 
 namespace lockstep::replica::pair {
 

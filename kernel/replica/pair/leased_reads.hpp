@@ -5,11 +5,6 @@
 
 namespace lockstep::replica {
 
-class machinery;
-class peer;
-struct peer_volume;
-struct volume;
-
 class leased_reads {
 public:
     explicit leased_reads(peer& from);

@@ -209,7 +209,7 @@ struct pair_links final : link_rules {
         if (was_up && !other.link.up) {
             return true;
         }
-        const bool has_left = other.common.connection == state::connection::tear_down;
+        const bool has_left = other.common.connection == connection::tear_down;
         if (has_left) {
             own.states.peer_left();
         }

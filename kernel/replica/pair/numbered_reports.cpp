@@ -11,10 +11,7 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
 using state::identity;
-using state::role;
 using wire::command;
 namespace uuid_flag = wire::uuid_flag;
 
@@ -189,7 +186,7 @@ void numbered_reports::announce_disk(volume_number number, std::uint64_t link_se
         return;
     }
     pair_of(all_).commits.prepare(
-        number, state::state_change{}.with(disk::negotiating),
+        number, state_change{}.with(disk::negotiating),
         [this, still_untold, again](vote given, const wire::twopc_reply&) {
             peer_volume* const found = still_untold();
             if (found != nullptr && given == vote::yes) {
@@ -316,7 +313,7 @@ void numbered_reports::were_left_out(peer_volume& target) {
     peer_.drop_link(connection::network_failure,
                     "the peer has written without this node: reconnecting to resync");
     if (all_.common.role != role::primary) {
-        pair_of(all_).states.change(target, state::state_change{}.with(disk::outdated),
+        pair_of(all_).states.change(target, state_change{}.with(disk::outdated),
                                     state::change_kind::hard);
     }
 }
@@ -339,7 +336,7 @@ void numbered_reports::state_received(peer_volume& target, std::uint32_t bits) {
 
 void numbered_reports::role_received(std::uint32_t bits) {
     if (state::unpack(bits).role == role::secondary && !pair_of(all_).connecting.is_open()) {
-        pair_of(all_).states.change_all(state::state_change{}.with_peer(role::secondary),
+        pair_of(all_).states.change_all(state_change{}.with_peer(role::secondary),
                                         state::change_kind::hard);
     }
 }

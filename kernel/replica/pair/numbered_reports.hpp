@@ -9,14 +9,11 @@
 #include <cstdint>
 
 #include "kernel/replica/api/ports.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/numbered_handshake.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
-class peer;
-struct peer_volume;
 
 class numbered_reports {
 public:

@@ -13,8 +13,6 @@
 
 namespace lockstep::replica {
 
-class peer;
-
 class peer_acks {
 public:
     explicit peer_acks(peer& to);

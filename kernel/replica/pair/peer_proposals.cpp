@@ -4,16 +4,12 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::state_change;
-
 namespace {
 
 void consider_demotion(peer& from) {
     pair_of(from.all).commits.when_ended([&from](const wire::twopc_request* commit) {
         if (commit != nullptr) {
-            pair_of(from.all).states.change_all(state_change{}.with_peer(state::role::secondary),
+            pair_of(from.all).states.change_all(state_change{}.with_peer(role::secondary),
                                                 state::change_kind::hard);
         }
     });
@@ -79,7 +75,7 @@ void consider_proposal(peer& from, const wire::header& head, const wire::twopc_r
                (head.volume != wire::whole_resource && from.find(head.volume) == nullptr &&
                 named.connection < connection::connected)) {
         pair_of(from.all).commits.answer(vote::yes);
-    } else if (asked == state_change{}.with(state::role::secondary)) {
+    } else if (asked == state_change{}.with(role::secondary)) {
         consider_demotion(from);
     } else if (named.connection == connection::wf_bitmap_s ||
                named.connection == connection::wf_bitmap_t) {

@@ -10,11 +10,10 @@
 // ABORT after it ends the connection.
 #pragma once
 
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class peer;
 
 // Sees to it that the transaction is answered.
 void consider_proposal(peer& from, const wire::header& head, const wire::twopc_request& request);

@@ -11,11 +11,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::role;
-using state::verdict;
-
 namespace {
 
 outcome outcome_of_storing(bool all_stored) {
@@ -321,7 +316,7 @@ private:
     machinery& all_;
     bool force_;
     on_outcome done_;
-    state::state_change wanted_;
+    state_change wanted_;
     bool forcing_ = false;
     bool was_primary_ = false;
     std::set<volume_number> forced_;
@@ -388,7 +383,7 @@ static void store_demotion(machinery& all, const on_outcome& done) {
 
 static void become_secondary(machinery& all, const on_outcome& done) {
     pair_of(all).commands.change_resource(
-        state::state_change{}.with(role::secondary), [&all, done](outcome result) {
+        state_change{}.with(role::secondary), [&all, done](outcome result) {
             --all.demotions;
             if (!result.ok) {
                 done(std::move(result));
@@ -416,8 +411,7 @@ void demote(machinery& all, bool force, on_outcome done) {
         done(outcome_of(verdict::nothing_to_do));
         return;
     }
-    const auto refused =
-        pair_of(all).states.try_change_all(state::state_change{}.with(role::secondary));
+    const auto refused = pair_of(all).states.try_change_all(state_change{}.with(role::secondary));
     if (refused < verdict::success) {
         done(outcome_of(refused));
         return;
@@ -459,7 +453,7 @@ static void leave_outdated(machinery& all, const on_outcome& done) {
     ++pair_of(all).leaving_outdated;
     note_behind(all);
     promotion::store_all(all, [&all, done](const outcome&) {
-        const auto leave = state::state_change{}.with(connection::disconnecting);
+        const auto leave = state_change{}.with(connection::disconnecting);
         pair_of(all).commands.change_resource(
             leave.with(disk::outdated), [&all, done](outcome result) {
                 const auto code = static_cast<verdict>(result.code);
@@ -480,7 +474,7 @@ void disconnect_politely(machinery& all, on_outcome done) {
         done(outcome_of(verdict::nothing_to_do));
         return;
     }
-    const auto leave = state::state_change{}.with(connection::disconnecting);
+    const auto leave = state_change{}.with(connection::disconnecting);
     const auto close = [&all, done](const outcome& result) {
         if (result.ok) {
             pair_of(all).states.disconnect_at_once({}, parting::by_command);
@@ -514,7 +508,7 @@ outcome begin_connecting(machinery& all, const options::net_options& net) {
     peer_of(all).net = net;
     peer_of(all).has_net = true;
     const auto verdict = pair_of(all).states.change_all(
-        state::state_change{}.with(connection::unconnected), state::change_kind::soft);
+        state_change{}.with(connection::unconnected), state::change_kind::soft);
     if (verdict < verdict::success) {
         peer_of(all).has_net = false;
         return outcome_of(verdict);

@@ -4,10 +4,9 @@
 
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/outcome.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
 
 // `done` hears of success when the generation identifiers are on disk.
 void promote(machinery& all, bool force, on_outcome done);

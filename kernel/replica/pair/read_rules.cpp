@@ -6,8 +6,6 @@
 
 namespace lockstep::replica::pair {
 
-using state::disk;
-
 namespace {
 
 struct pair_reads final : read_rules {
@@ -80,7 +78,7 @@ struct pair_secondary final : secondary_rules {
         const bool is_local = target.has_disk(disk::up_to_date);
         const bool peer_is_current = source(target, nullptr) != nullptr;
         // Two UpToDate disks are equal, and no write passes unnoticed while they stay connected.
-        return {.has_writer = other.common.peer_role == state::role::primary,
+        return {.has_writer = other.common.peer_role == role::primary,
                 .is_readable = is_local || peer_is_current,
                 .is_local = is_local,
                 .version = peer_is_current ? other.link.serial : 0};

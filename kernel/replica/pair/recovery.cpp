@@ -8,10 +8,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::role;
-
 namespace {
 
 // That the peer is out holds only where somebody has said so since the two have parted.
@@ -21,7 +17,7 @@ disk peer_disk_after(const state::volume_state& before) {
 }
 
 void restore_volume(machinery& all, volume& target, const state::volume_state& before) {
-    const auto wanted = state::state_change{}
+    const auto wanted = state_change{}
                             .with(disk::up_to_date)
                             .with_peer(peer_disk_after(before))
                             .with_paused_user(before.sync_paused_user)
@@ -63,8 +59,7 @@ void recover_primary(machinery& all, const per_peer<recovery_facts>& peers) {
     for (auto& [number, each] : all.volumes) {
         restore_volume(all, *each, before.states.at(number));
     }
-    pair_of(all).states.change_all(state::state_change{}.with(role::primary),
-                                   state::change_kind::hard);
+    pair_of(all).states.change_all(state_change{}.with(role::primary), state::change_kind::hard);
     for (auto& [number, each] : all.volumes) {
         restore_generation(all, *each);
     }

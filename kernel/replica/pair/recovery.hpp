@@ -12,10 +12,9 @@
 
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/outcome.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
 
 // See resource.
 std::string_view recovery_obstacle(const machinery& all);

@@ -60,7 +60,7 @@ bool resize_commit::commit(peer_volume& target) {
         return false;
     }
     agreed_.reset();
-    if (all_.common.role == state::role::primary) {
+    if (all_.common.role == role::primary) {
         primaries_ |= wire::mask_of(peer_.node_ids->own);
     }
     notes(target).numbered.is_source_of_new_part = is_source(primaries_, true);
@@ -77,13 +77,13 @@ void resize_commit::end(volume_number about) {
 
 void resize_commit::proposed(volume_number about, const wire::twopc_request& request) {
     const peer_volume* const target = peer_.find(about);
-    if (target == nullptr || target->state.connection != state::connection::connected ||
+    if (target == nullptr || target->state.connection != connection::connected ||
         target->run.helper_running || target->own.move != nullptr ||
         request.first >= wire::sectors_max) {
         pair_of(all_).commits.answer_resize(vote::no, 0, false);
         return;
     }
-    const bool has_disk = target->own.has_disk(state::disk::negotiating);
+    const bool has_disk = target->own.has_disk(disk::negotiating);
     const std::uint64_t most = has_disk ? capacity_now(target->own) : no_limit;
     pair_of(all_).commits.when_ended(
         [this, about, request, most](const wire::twopc_request* commit) {
@@ -92,7 +92,7 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
                 return;
             }
             if (commit->second == 0 || commit->second > most) {
-                peer_.drop_link(state::connection::protocol_error,
+                peer_.drop_link(connection::protocol_error,
                                 "TWOPC_COMMIT of a size that exceeds the local disk");
                 return;
             }
@@ -105,7 +105,7 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
             pair_of(all_).sizes.received(*found, agreed);
         });
     pair_of(all_).commits.answer_resize(vote::yes, most,
-                                        has_disk && all_.common.role == state::role::primary);
+                                        has_disk && all_.common.role == role::primary);
 }
 
 } // namespace lockstep::replica

@@ -7,13 +7,10 @@
 #include <optional>
 
 #include "kernel/replica/api/ports.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
-class peer;
-struct peer_volume;
 
 class resize_commit {
 public:

@@ -9,9 +9,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-
 namespace {
 
 constexpr std::uint32_t flags_of_good_disk =
@@ -40,7 +37,7 @@ void resync_control::prepare_full_sync(peer_volume& target, bool as_source) {
         return;
     }
     local_disk& own = *target.own.disk;
-    notes(target).marked_by_command = as_source && target.own.state.role != state::role::primary &&
+    notes(target).marked_by_command = as_source && target.own.state.role != role::primary &&
                                       own.generation().bitmap == 0 && own.bits.weight() == 0;
     own.set_flags(own.super.flags | format::md_flag::full_sync);
     own.bits.set_all();
@@ -63,8 +60,7 @@ void resync_control::prepare_full_sync(peer_volume& target, bool as_source) {
             if (as_source && again->state.connection == connection::starting_sync_s) {
                 start_source(*again);
             } else if (!as_source && again->state.connection == connection::starting_sync_t) {
-                pair_of(all_).states.change(*again,
-                                            state::state_change{}.with(connection::wf_sync_uuid),
+                pair_of(all_).states.change(*again, state_change{}.with(connection::wf_sync_uuid),
                                             state::change_kind::hard);
             }
         });
@@ -122,9 +118,9 @@ void resync_control::begin_source(const run_id& run, int code) {
         return;
     }
     const auto verdict = pair_of(all_).states.change(
-        *found, state::state_change{}.with(connection::sync_source).with_peer(disk::inconsistent),
+        *found, state_change{}.with(connection::sync_source).with_peer(disk::inconsistent),
         state::change_kind::soft);
-    if (verdict < state::verdict::success) {
+    if (verdict < verdict::success) {
         peer_.drop_link(connection::protocol_error, state::text(verdict));
         return;
     }
@@ -235,9 +231,9 @@ void resync_control::start_target(peer_volume& target, std::uint64_t sync_uuid) 
         as_target(target.own.disk->generation(), sync_uuid, target.own.state.role));
     // Only Inconsistent may be found after a crash from here on, so that is stored first.
     const auto verdict = pair_of(all_).states.change(
-        target, state::state_change{}.with(connection::sync_target).with(disk::inconsistent),
+        target, state_change{}.with(connection::sync_target).with(disk::inconsistent),
         state::change_kind::soft);
-    if (verdict < state::verdict::success) {
+    if (verdict < verdict::success) {
         peer_.drop_link(connection::protocol_error, state::text(verdict));
         return;
     }
@@ -263,7 +259,7 @@ void resync_control::start_target(peer_volume& target, std::uint64_t sync_uuid) 
 // It has said that it has all, and says it no second time; our disk is lost before our own end.
 void resync_control::believe_target(peer_volume& target) {
     if (notes(target).uuids && target.own.disk != nullptr &&
-        target.own.state.role != state::role::primary &&
+        target.own.state.role != role::primary &&
         goes_on_from(*notes(target).uuids,
                      state::finish_sync_source(target.own.disk->generation()))) {
         notes(target.own).effective_generation = notes(target).uuids->current;
@@ -274,7 +270,7 @@ void resync_control::believe_target(peer_volume& target) {
             found->state.connection == connection::connected &&
             found->state.peer_disk == disk::inconsistent) {
             notes(*found).is_behind = false;
-            pair_of(all_).states.change(*found, state::state_change{}.with_peer(disk::up_to_date),
+            pair_of(all_).states.change(*found, state_change{}.with_peer(disk::up_to_date),
                                         state::change_kind::hard);
         }
     });
@@ -355,7 +351,7 @@ void resync_control::finished(peer_volume& target) {
         peer_.resync.tick(again);
     };
     peer_.resync.log_end(target);
-    state::state_change wanted = state::state_change{}.with(connection::connected);
+    state_change wanted = state_change{}.with(connection::connected);
     if (target.run.failed_bits > 0) {
         all_.log(log_level::error, target,
                  fmt::format("            {} failed blocks", target.run.failed_bits));
@@ -401,7 +397,7 @@ void resync_control::finished(peer_volume& target) {
         if (was_target) {
             all_.helpers.call_for_volume("after-resync-target", found->own, {});
         } else if (is_spoiled) {
-            pair_of(all_).states.change(*found, state::state_change{}.with(disk::inconsistent),
+            pair_of(all_).states.change(*found, state_change{}.with(disk::inconsistent),
                                         state::change_kind::hard);
         } else if (complete) {
             pair_of(all_).fencing.resync_finished();

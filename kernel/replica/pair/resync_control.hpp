@@ -13,8 +13,6 @@
 
 namespace lockstep::replica {
 
-class machinery;
-
 class resync_control {
 public:
     explicit resync_control(peer& with);

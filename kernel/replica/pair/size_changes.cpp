@@ -13,10 +13,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::role;
-
 namespace {
 
 // One that fails, or is still being attached, has no say in the size and stores none.
@@ -314,7 +310,7 @@ void size_changes::resync_what_is_behind(peer_volume& target) {
             connection::network_failure,
             "the device has grown while a disk is out of sync: reconnecting to compare the disks");
     } else if (target.own.state.disk == disk::up_to_date) {
-        pair_of(all_).states.change(target, state::state_change{}.with(connection::wf_bitmap_s),
+        pair_of(all_).states.change(target, state_change{}.with(connection::wf_bitmap_s),
                                     state::change_kind::hard);
         // By these the peer finds that it is the target.
         pair_of(all_).states.send_uuids(target);
@@ -341,7 +337,7 @@ void size_changes::resync_new_part(peer_volume& target) {
     if (is_source_of_new_part(target)) {
         pair_of(target.peer.all).resyncs.start_source(target);
     } else {
-        pair_of(all_).states.change(target, state::state_change{}.with(connection::wf_sync_uuid),
+        pair_of(all_).states.change(target, state_change{}.with(connection::wf_sync_uuid),
                                     state::change_kind::hard);
     }
 }

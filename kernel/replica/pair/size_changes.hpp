@@ -13,15 +13,12 @@
 
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/outcome.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/size_agreement.hpp"
 #include "kernel/state/types.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
-struct volume;
-struct peer_volume;
 
 class size_changes {
 public:

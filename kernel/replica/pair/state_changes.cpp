@@ -16,11 +16,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::role;
-using state::verdict;
-
 // What a Negotiating disk becomes if the peer is lost, so without what the peer vouches for. Empty:
 // a Primary can't use it.
 std::optional<state::transition_context::negotiated_disks>
@@ -84,21 +79,20 @@ state::transition_context state_changes::context(const volume* about) const {
     return facts;
 }
 
-verdict state_changes::try_change(const volume& target, const state::state_change& wanted,
+verdict state_changes::try_change(const volume& target, const state_change& wanted,
                                   state::change_kind kind) const {
     return state::change(at_peer(target).whole_state(), wanted, kind, context(&target)).code;
 }
 
 // Who is promoted without its peer declares all disks UpToDate that are Consistent. While it waited
 // for that, one may have been exchanged for an empty one, or outdated.
-static bool declares_old_data_good(const volume& target, const state::state_change& wanted) {
+static bool declares_old_data_good(const volume& target, const state_change& wanted) {
     const disk now = target.state.disk;
     return (now == disk::negotiating || now == disk::inconsistent || now == disk::outdated) &&
            state::apply(at_peer(target).whole_state(), wanted).disk == disk::up_to_date;
 }
 
-verdict state_changes::try_change_all(const state::state_change& wanted,
-                                      state::change_kind kind) const {
+verdict state_changes::try_change_all(const state_change& wanted, state::change_kind kind) const {
     verdict result =
         state::change(pair_of(all_).common_state(), wanted, kind, context(nullptr)).code;
     if (all_.volumes.empty()) {
@@ -126,8 +120,7 @@ static bool is_retired(const machinery& all) {
     return all.plane != all.first_plane;
 }
 
-verdict state_changes::change(volume& target, const state::state_change& wanted,
-                              state::change_kind kind) {
+verdict state_changes::change(volume& target, const state_change& wanted, state::change_kind kind) {
     if (is_retired(all_)) {
         return all_.plane->states.change(target, wanted, kind);
     }
@@ -139,7 +132,7 @@ verdict state_changes::change(volume& target, const state::state_change& wanted,
     return changed.code;
 }
 
-verdict state_changes::change(peer_volume& target, const state::state_change& wanted,
+verdict state_changes::change(peer_volume& target, const state_change& wanted,
                               state::change_kind kind) {
     if (is_retired(all_)) {
         return all_.plane->states.change(target, wanted, kind);
@@ -147,7 +140,7 @@ verdict state_changes::change(peer_volume& target, const state::state_change& wa
     return change(target.own, wanted, kind);
 }
 
-verdict state_changes::change_all(const state::state_change& wanted, state::change_kind kind) {
+verdict state_changes::change_all(const state_change& wanted, state::change_kind kind) {
     if (is_retired(all_)) {
         return all_.plane->states.change_all(all_, wanted, kind);
     }

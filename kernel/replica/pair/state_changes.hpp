@@ -8,14 +8,11 @@
 
 #include "kernel/replica/api/ports.hpp"
 #include "kernel/replica/api/status.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/transition.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
-struct volume;
-struct peer_volume;
 
 class state_changes {
 public:

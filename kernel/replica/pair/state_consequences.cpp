@@ -12,10 +12,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-using state::role;
-
 namespace {
 
 bool peer_disk_back(const state::volume_state& before, const state::volume_state& after) {
@@ -69,8 +65,7 @@ void state_changes::after_thaw(const state::volume_state& before,
                 thaw_with_data(after);
             }
         } else if (own_back || (parts && !pair_of(all_).awaits_data())) {
-            change_all(state::state_change{}.with_suspended_no_data(false),
-                       state::change_kind::hard);
+            change_all(state_change{}.with_suspended_no_data(false), state::change_kind::hard);
             // The own disk is enough to go on, with a generation of its own.
             if (!all_.common.suspended()) {
                 pair_of(all_).generations.make_due();
@@ -104,7 +99,7 @@ void state_changes::after_thaw(const state::volume_state& before,
 void state_changes::thaw_alone() {
     pair_of(all_).generations.make_due();
     peer_of(all_).transfers.give_up_peer();
-    change_all(state::state_change{}.with_suspended_fencing(false), state::change_kind::hard);
+    change_all(state_change{}.with_suspended_fencing(false), state::change_kind::hard);
     all_.writes.thawed();
 }
 
@@ -115,7 +110,7 @@ void state_changes::thaw_alone() {
 void state_changes::thaw_with_data(const state::volume_state& frozen) {
     if (frozen.suspended_no_data && !pair_of(all_).awaits_data()) {
         pair_of(all_).generations.make_due();
-        change_all(state::state_change{}.with_suspended_no_data(false), state::change_kind::hard);
+        change_all(state_change{}.with_suspended_no_data(false), state::change_kind::hard);
         pair_of(all_).send_again();
         all_.writes.thawed();
     }
@@ -131,7 +126,7 @@ void state_changes::thaw_with_peer(const state::volume_state& frozen, bool on_on
                !pair_of(all_).fencing.holds()) {
         pair_of(all_).generations.make_due();
         pair_of(all_).send_again();
-        change_all(state::state_change{}.with_suspended_fencing(false), state::change_kind::hard);
+        change_all(state_change{}.with_suspended_fencing(false), state::change_kind::hard);
         all_.writes.thawed();
     }
 }
@@ -257,7 +252,7 @@ void state_changes::after_sync(volume& target, const state::volume_state& before
 }
 
 void state_changes::set_connection(connection value) {
-    change_all(state::state_change{}.with(value), state::change_kind::hard);
+    change_all(state_change{}.with(value), state::change_kind::hard);
     if (all_.volumes.empty() && peer_of(all_).common.connection != value) {
         peer_of(all_).common.connection = value;
         all_.world.changed();

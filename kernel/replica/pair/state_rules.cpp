@@ -6,18 +6,18 @@ namespace lockstep::replica::pair {
 namespace {
 
 struct pair_states final : state_rules {
-    state::verdict change(volume& target, const state::state_change& wanted,
-                          state::change_kind kind) const override {
+    verdict change(volume& target, const state_change& wanted,
+                   state::change_kind kind) const override {
         return pair_of(*target.owner).states.change(target, wanted, kind);
     }
 
-    state::verdict change(peer_volume& there, const state::state_change& wanted,
-                          state::change_kind kind) const override {
+    verdict change(peer_volume& there, const state_change& wanted,
+                   state::change_kind kind) const override {
         return pair_of(there.peer.all).states.change(there, wanted, kind);
     }
 
-    state::verdict change_all(machinery& all, const state::state_change& wanted,
-                              state::change_kind kind) const override {
+    verdict change_all(machinery& all, const state_change& wanted,
+                       state::change_kind kind) const override {
         return pair_of(all).states.change_all(wanted, kind);
     }
 };

@@ -17,8 +17,7 @@ struct pair_syncs final : sync_rules {
 
     void start_verify(peer_volume& there, const on_outcome& done) const override {
         pair_of(there.peer.all)
-            .commands.change_volume(there.own,
-                                    state::state_change{}.with(state::connection::verify_s), done);
+            .commands.change_volume(there.own, state_change{}.with(connection::verify_s), done);
     }
 
     bool may_request(const peer_volume&, std::uint64_t, std::uint64_t) const override {
@@ -60,16 +59,16 @@ struct pair_scrubs final : scrub_rules {
     bool may_have_differences(const peer_volume&) const override { return true; }
 
     bool should_be_equal(const peer_volume& there) const override {
-        return there.connected() && there.state.peer_disk == state::disk::up_to_date;
+        return there.connected() && there.state.peer_disk == disk::up_to_date;
     }
 
     bool may_lead(const peer_volume& there) const override {
-        return there.peer.all.common.role != state::role::primary && scrub::is_in_sync(there);
+        return there.peer.all.common.role != role::primary && scrub::is_in_sync(there);
     }
 
     std::optional<scrub::participants> candidates(const volume& target) const override {
         return scrub::participants{
-            .has_own_disk = target.has_disk(state::disk::up_to_date),
+            .has_own_disk = target.has_disk(disk::up_to_date),
             .peers = scrub::is_in_sync(at_peer(target)) ? scrub::bit_of(only_peer) : 0};
     }
 

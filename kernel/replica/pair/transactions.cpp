@@ -10,13 +10,12 @@
 
 namespace lockstep::replica {
 
-using state::connection;
 using wire::command;
 
 namespace {
 
 // Of those that a change can ask for; StandAlone if it leaves the connection alone.
-connection connection_in(const state::state_change& wanted) {
+connection connection_in(const state_change& wanted) {
     return state::apply({}, wanted).connection;
 }
 
@@ -69,11 +68,10 @@ void pair_transactions::link_lost() {
 
 // --- as initiator ---
 
-void pair_transactions::prepare(volume_number about, const state::state_change& wanted,
-                                on_vote heard) {
-    const state::state_change asked = state::to_drbd_9(wanted);
+void pair_transactions::prepare(volume_number about, const state_change& wanted, on_vote heard) {
+    const state_change asked = state::to_drbd_9(wanted);
     const bool is_primary =
-        state::apply(pair_of(all_).common_state(), wanted).role == state::role::primary;
+        state::apply(pair_of(all_).common_state(), wanted).role == role::primary;
     own_transaction made;
     made.about = about;
     made.request.flags = wire::twopc_flag::has_reachable;
@@ -210,7 +208,7 @@ void pair_transactions::answer(vote given) {
     }
     wire::twopc_reply& reply = theirs_->sum;
     reply.reachable = theirs_->parts ? own_bit() : both();
-    if (all_.common.role == state::role::primary) {
+    if (all_.common.role == role::primary) {
         reply.primaries = own_bit();
         reply.third = ~reply.reachable;
     }

@@ -16,9 +16,6 @@
 
 namespace lockstep::replica {
 
-class machinery;
-class peer;
-
 class pair_transactions {
 public:
     explicit pair_transactions(peer& with);

@@ -38,13 +38,13 @@ void volume_handshake::enter_parameters(const std::function<void()>& before_volu
     peer_.handshake.enter(handshake_phase::parameters);
     peer_.link.resume_receiving();
     const auto verdict = pair_of(all_).states.change_all(
-        state::state_change{}.with(state::connection::wf_report_params), state::change_kind::hard);
-    if (verdict < state::verdict::success) {
-        peer_.drop_link(state::connection::network_failure, state::text(verdict));
+        state_change{}.with(connection::wf_report_params), state::change_kind::hard);
+    if (verdict < verdict::success) {
+        peer_.drop_link(connection::network_failure, state::text(verdict));
         return;
     }
     if (all_.volumes.empty()) {
-        peer_.common.connection = state::connection::wf_report_params;
+        peer_.common.connection = connection::wf_report_params;
         all_.world.changed();
         peer_.handshake.cancel_deadline();
     }
@@ -76,7 +76,7 @@ bool volume_handshake::needs_generation_for_marks(const peer_volume& target) con
     const volume& own = target.own;
     const bool keeps_writes = all_.common.suspended_fencing || all_.common.suspended_no_data;
     return !peer_.handshake.peer_is_lockstep() && notes(own).new_generation_due && !keeps_writes &&
-           own.has_disk(state::disk::up_to_date) &&
+           own.has_disk(disk::up_to_date) &&
            (own.disk->bits.weight() > 0 || pair_of(all_).sizes.may_grow(target));
 }
 
@@ -115,7 +115,7 @@ void volume_handshake::peer_has(peer_volume& target) {
         target.presence == peer_presence::missing || target.presence == peer_presence::silent;
     target.presence = peer_presence::there;
     if (was_missing && notes(target).handshake_sent &&
-        target.state.connection == state::connection::wf_report_params) {
+        target.state.connection == connection::wf_report_params) {
         target.sequence = 0;
         target.peer_sequence = 0;
         peer_.handshake.send_sync_settings(target);
@@ -131,14 +131,13 @@ void volume_handshake::peer_removes(peer_volume& target) {
     target.presence = peer_presence::missing;
     notes(target).handshake_due = notes(target).hears_first = false;
     notes(target).handshake_sent = true;
-    pair_of(all_).states.change(target,
-                                state::state_change{}.with(state::connection::wf_report_params),
+    pair_of(all_).states.change(target, state_change{}.with(connection::wf_report_params),
                                 state::change_kind::hard);
     all_.defer([this] { pair_of(all_).states.peer_lacks_volumes(); });
     pair_of(all_).states.forget_peer_of(target);
     all_.reads.peer_lost(target);
     peer_.transfers.give_up_peer_of(target.own);
-    if (target.own.disk != nullptr && target.own.state.disk >= state::disk::inconsistent) {
+    if (target.own.disk != nullptr && target.own.state.disk >= disk::inconsistent) {
         target.own.disk->store_bitmap([](bool) {});
     }
 }
@@ -146,7 +145,7 @@ void volume_handshake::peer_removes(peer_volume& target) {
 // A peer that has taken a STATE of ours has sent all that it has before: of what it has not
 // mentioned till now it will speak when it is added there.
 void volume_handshake::note_missing(const state::volume_state& reported) {
-    if (reported.connection < state::connection::connected) {
+    if (reported.connection < connection::connected) {
         return;
     }
     bool some_missing = false;
@@ -193,14 +192,14 @@ bool volume_handshake::tells_of_staying(const peer_volume& target) const {
 bool volume_handshake::state_sent() const {
     return peer_.any_volume([](const peer_volume& each) {
         return notes(each).handshake_sent && each.may_be_answered() &&
-               each.state.connection == state::connection::wf_report_params;
+               each.state.connection == connection::wf_report_params;
     });
 }
 
 bool volume_handshake::comparing() const {
     return state_sent() || peer_.any_volume([](const peer_volume& each) {
         return (notes(each).handshake_due || notes(each).hears_first) && each.may_be_answered() &&
-               each.state.connection == state::connection::wf_report_params;
+               each.state.connection == connection::wf_report_params;
     });
 }
 

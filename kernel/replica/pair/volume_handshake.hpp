@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/replica/core/peer/vote.hpp"
 #include "kernel/state/handshake.hpp"
 #include "kernel/state/numbered_handshake.hpp"
@@ -13,10 +14,6 @@
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class machinery;
-class peer;
-struct peer_volume;
 
 class volume_handshake {
 public:

@@ -8,17 +8,13 @@
 
 namespace lockstep::replica::pair {
 
-using state::connection;
-using state::disk;
-
 namespace {
 
 // The peer's disk may be back since, and a resync have begun: its bitmap does not have the block.
 void tell_what_was_refused(const app_request& write, peer& other) {
     const state::connection now = other.of(*write.target).state.connection;
-    const bool is_source = now == state::connection::wf_bitmap_s ||
-                           now == state::connection::sync_source ||
-                           now == state::connection::paused_sync_s;
+    const bool is_source = now == connection::wf_bitmap_s || now == connection::sync_source ||
+                           now == connection::paused_sync_s;
     if (!is_source || !other.handshake.peer_is_lockstep()) {
         return;
     }
@@ -47,7 +43,7 @@ void check_congestion(peer_volume& target) {
         return;
     }
     all.log(log_level::info, target, "congestion: " + why);
-    pair_of(all).states.change(target, state::state_change{}.with(connection::ahead),
+    pair_of(all).states.change(target, state_change{}.with(connection::ahead),
                                state::change_kind::hard);
     if (target.state.connection == connection::ahead) {
         // Before the first OUT_OF_SYNC, which the peer expects only when it is Behind.
@@ -57,7 +53,7 @@ void check_congestion(peer_volume& target) {
 }
 
 bool is_for_diskless_primary(const peer_volume& target) {
-    return target.own.disk != nullptr && target.state.peer_role == state::role::primary &&
+    return target.own.disk != nullptr && target.state.peer_role == role::primary &&
            target.state.peer_disk < disk::inconsistent;
 }
 
@@ -106,7 +102,7 @@ struct pair_writes final : write_rules {
     // If the other Primary has also begun a resize, each would wait for the other to read on.
     bool awaits_size(const volume& target) const override {
         return notes(at_peer(target)).size_asked &&
-               at_peer(target).state.peer_role == state::role::primary;
+               at_peer(target).state.peer_role == role::primary;
     }
 
     bool is_halted(const volume& target) const override { return target.state.suspended(); }
@@ -312,8 +308,7 @@ struct pair_writes final : write_rules {
     // A Primary without fencing may complete the write before it announces a new generation.
     void peer_write_failed(peer_volume& there) const override {
         notes(there.own).peer_is_ahead |=
-            there.own.state.role != state::role::primary &&
-            there.state.peer_disk == disk::up_to_date &&
+            there.own.state.role != role::primary && there.state.peer_disk == disk::up_to_date &&
             there.own.options.fencing != options::fencing::resource_and_stonith;
     }
 };

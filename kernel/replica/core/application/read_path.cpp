@@ -65,7 +65,7 @@ void read_path::start_directly(app_request& read) {
     volume& target = *read.target;
     const bool has_failed = read.local == local_part::failed;
     read.started = true;
-    if (target.has_disk(state::disk::up_to_date) && !has_failed) {
+    if (target.has_disk(disk::up_to_date) && !has_failed) {
         read.local = local_part::pending;
         target.counters.read_sectors += read.sectors();
         write_path_.submit_local(read);
@@ -173,7 +173,7 @@ void read_path::reply_received(peer_volume& there, const wire::data_header& head
     if (read == nullptr || read->target != &there.own ||
         read->at[there.peer.id].net != net_part::sent || read->op != io_request::operation::read ||
         read->sector != head.sector || read->size != size) {
-        there.peer.drop_link(state::connection::protocol_error,
+        there.peer.drop_link(connection::protocol_error,
                              "DATA_REPLY for a read that is not under way");
         return;
     }
@@ -188,7 +188,7 @@ void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
     app_request* read = write_path_.find(ack.block_id);
     if (read == nullptr || read->target != &there.own ||
         read->at[there.peer.id].net != net_part::sent || read->op != io_request::operation::read) {
-        there.peer.drop_link(state::connection::protocol_error,
+        there.peer.drop_link(connection::protocol_error,
                              "NEG_DREPLY for a read that is not under way");
         return;
     }

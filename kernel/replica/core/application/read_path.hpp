@@ -6,11 +6,6 @@
 
 namespace lockstep::replica {
 
-class resource_context;
-class write_path;
-struct volume;
-struct peer_volume;
-
 class read_path {
 public:
     read_path(resource_context& context, write_path& writes)

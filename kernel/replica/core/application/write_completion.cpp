@@ -36,7 +36,7 @@ void write_path::finish_local(app_request& request, int error) {
                           : request.op == io_request::operation::flush ? failed_operation::flush
                                                                        : failed_operation::write;
         disks_.io_error(target, what, request.sector, error);
-        request.failures += target.has_disk(state::disk::up_to_date) ? 1 : 0;
+        request.failures += target.has_disk(disk::up_to_date) ? 1 : 0;
     }
     if (request.op == io_request::operation::read) {
         read_path_.local_done(request);
@@ -48,7 +48,7 @@ void write_path::finish_local(app_request& request, int error) {
 }
 
 bool write_path::may_be_lost(const app_request& write) {
-    return write.completed && !write.kept && !write.target->has_disk(state::disk::up_to_date);
+    return write.completed && !write.kept && !write.target->has_disk(disk::up_to_date);
 }
 
 // --- completion ---

@@ -9,9 +9,6 @@
 
 namespace lockstep::replica {
 
-using state::disk;
-using state::role;
-
 namespace {
 
 // Ids carry the index of the request in the pool and a number that never repeats, so that a

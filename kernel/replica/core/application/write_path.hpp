@@ -14,11 +14,6 @@
 
 namespace lockstep::replica {
 
-class disk_management;
-class read_path;
-class resource_context;
-struct volume;
-
 class write_path {
 public:
     write_path(resource_context& context, read_path& reads, disk_management& disks)

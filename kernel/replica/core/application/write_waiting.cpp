@@ -10,8 +10,6 @@
 
 namespace lockstep::replica {
 
-using state::disk;
-
 void write_path::check_gate(volume& target) {
     for (app_request* each = target.application_requests.front(); each != nullptr;) {
         app_request* following = target.application_requests.after(*each);
@@ -80,9 +78,8 @@ void write_path::serve_waiting() {
 void write_path::fail_waiting(volume& target, int error) {
     if (context_.resource_options.on_no_data_accessible == options::on_no_data::suspend_io) {
         // Frozen until a disk or a peer with the data is back (or resume-io by hand).
-        context_.plane->states.change_all(*target.owner,
-                                          state::state_change{}.with_suspended_no_data(true),
-                                          state::change_kind::hard);
+        context_.plane->states.change_all(
+            *target.owner, state_change{}.with_suspended_no_data(true), state::change_kind::hard);
         return;
     }
     end_waiting(target, error);

@@ -16,8 +16,6 @@
 
 namespace lockstep::replica {
 
-using state::disk;
-
 namespace {
 
 format::placement placement_of(const disk_properties& properties) {
@@ -79,9 +77,9 @@ void disk_management::attach(volume& target, const disk_properties& properties,
         return;
     }
     target.options = options;
-    const auto verdict = context_.plane->states.change(
-        target, state::state_change{}.with(disk::attaching), state::change_kind::soft);
-    if (verdict < state::verdict::success) {
+    const auto verdict = context_.plane->states.change(target, state_change{}.with(disk::attaching),
+                                                       state::change_kind::soft);
+    if (verdict < verdict::success) {
         outcome result;
         result.ok = false;
         result.is_state_change = true;
@@ -128,7 +126,7 @@ void disk_management::fail_attach(volume& target, const error& why) {
     context_.plane->disks.attach_ended(target, false);
     let_waiting_begin(*job);
     context_.log(log_level::error, target, "attach failed: " + why.text());
-    context_.plane->states.change(target, state::state_change{}.with(disk::diskless),
+    context_.plane->states.change(target, state_change{}.with(disk::diskless),
                                   state::change_kind::hard);
     local_disk& gone = *target.disk;
     context_.bury(std::move(target.disk));
@@ -215,7 +213,7 @@ bool disk_management::prepare(volume& target) {
         return false;
     }
     job.new_size = state::agreed_size(facts);
-    if (target.state.role == state::role::primary && job.new_size < target.size_sectors) {
+    if (target.state.role == role::primary && job.new_size < target.size_sectors) {
         fail_attach(target, {fmt::format("with this disk the device would shrink from {} KiB to {} "
                                          "KiB, under those who use it",
                                          target.size_sectors / 2, job.new_size / 2),
@@ -361,7 +359,7 @@ void disk_management::finish_attach(volume& target) {
         context_.world.size_changed(target.number, target.size_sectors);
     }
     const auto verdict = context_.plane->disks.enter_service(target, job->judged);
-    if (verdict < state::verdict::success) {
+    if (verdict < verdict::success) {
         target.attaching = std::move(job);
         fail_attach(target, {std::string(state::text(verdict)),
                              {},

@@ -14,8 +14,6 @@
 
 namespace lockstep::replica {
 
-using state::disk;
-
 static void report_detached(volume& target) {
     for (auto& each : std::exchange(target.waiting_detached, {})) {
         each(true);
@@ -37,7 +35,7 @@ void disk_management::io_error(volume& target, failed_operation what, std::uint6
         return;
     }
     target.io_error_seen = true;
-    context_.plane->states.change(target, state::state_change{}.with(disk::failed),
+    context_.plane->states.change(target, state_change{}.with(disk::failed),
                                   state::change_kind::hard);
 }
 
@@ -48,7 +46,7 @@ void disk_management::metadata_error(volume& target, std::string_view what, int 
     context_.log(log_level::error, target,
                  fmt::format("meta data IO error, {}: {}. Detaching.", what, std::strerror(error)));
     target.io_error_seen = true;
-    context_.plane->states.change(target, state::state_change{}.with(disk::failed),
+    context_.plane->states.change(target, state_change{}.with(disk::failed),
                                   state::change_kind::hard);
 }
 
@@ -67,7 +65,7 @@ void disk_management::timed_out(volume& target) {
     target.io_error_seen = true;
     target.detach_forced = true;
     if (target.state.disk > disk::failed) {
-        context_.plane->states.change(target, state::state_change{}.with(disk::failed),
+        context_.plane->states.change(target, state_change{}.with(disk::failed),
                                       state::change_kind::hard);
     } else if (!target.failing_handler) {
         store_before_detach(target); // it hangs while its last metadata is stored
@@ -83,7 +81,7 @@ void disk_management::give_up_attach(volume& target, const std::string& why) {
 void disk_management::detach(volume& target, bool force, on_outcome done) {
     if (target.disk == nullptr) {
         outcome nothing;
-        nothing.code = static_cast<int>(state::verdict::nothing_to_do);
+        nothing.code = static_cast<int>(verdict::nothing_to_do);
         done(nothing);
         return;
     }
@@ -105,7 +103,7 @@ void disk_management::detach(volume& target, bool force, on_outcome done) {
     if (force) {
         const bool failed_already = target.state.disk == disk::failed;
         target.detach_forced = true;
-        context_.plane->states.change(target, state::state_change{}.with(disk::failed),
+        context_.plane->states.change(target, state_change{}.with(disk::failed),
                                       state::change_kind::hard);
         if (failed_already) {
             // Those that were left to the disk until now are not waited for any longer.
@@ -217,7 +215,7 @@ void disk_management::maybe_release(volume& target) {
     context_.bury(std::move(target.disk));
     target.log_suspended = false;
     target.prepares_detach = false;
-    context_.plane->states.change(target, state::state_change{}.with(disk::diskless),
+    context_.plane->states.change(target, state_change{}.with(disk::diskless),
                                   state::change_kind::hard);
     report_detached(target);
     write_path_.state_moved(target);

@@ -21,17 +21,11 @@
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/outcome.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
 
 struct attach_job;
-class checkpoints;
-class helpers;
-class metadata_moves;
-class resource_context;
-class write_path;
-struct volume;
-class local_disk;
 
 constexpr int error_already_attached = 124;
 

@@ -29,15 +29,11 @@
 #include "kernel/replica/core/disk/activity_log.hpp"
 #include "kernel/replica/core/disk/bitmap.hpp"
 #include "kernel/replica/core/disk/write_intent.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/generation.hpp"
 
 namespace lockstep::replica {
 
-class checkpoints;
-class disk_management;
-class resource_context;
-class write_path;
-struct volume;
 struct attach_job;
 
 // Called when something is on stable storage (or could not be stored).

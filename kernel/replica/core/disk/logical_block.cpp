@@ -7,9 +7,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::role;
-
 namespace {
 
 // The sizes that disks have, and file systems know.

@@ -3,13 +3,11 @@
 
 #include <optional>
 
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/types.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-struct volume;
-struct peer_volume;
 
 // As the metadata of a disk that is being attached have it.
 void take_block_of_disk(volume& target);

@@ -28,13 +28,10 @@
 #include "kernel/replica/api/outcome.hpp"
 #include "kernel/replica/api/ports.hpp"
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class resource_context;
-class write_path;
-struct volume;
 
 // A move under way, of one volume.
 struct metadata_move_job {

@@ -32,7 +32,7 @@ void announce_size(volume& target, std::uint64_t sectors) {
 
 void set_size(volume& target, std::uint64_t sectors, bool clean, std::function<void(bool)> done) {
     const resource_context& context = target.context;
-    if (!target.has_disk(state::disk::negotiating)) {
+    if (!target.has_disk(disk::negotiating)) {
         announce_size(target, sectors);
         done(true);
         return;

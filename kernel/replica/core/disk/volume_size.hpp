@@ -4,9 +4,9 @@
 #include <cstdint>
 #include <functional>
 
-namespace lockstep::replica {
+#include "kernel/replica/core/parts.hpp"
 
-struct volume;
+namespace lockstep::replica {
 
 std::uint64_t capacity_now(const volume& target);
 // Takes a size that is not smaller than usable data; new bits are set unless `clean`. `done`

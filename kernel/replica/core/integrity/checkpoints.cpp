@@ -15,8 +15,7 @@ constexpr instant checkpoint_wait_max = milliseconds(500);
 
 // Null if this disk keeps none for the peer.
 format::checkpoint* counters_for(const peer_volume& there) {
-    if (!there.own.has_disk(state::disk::negotiating) ||
-        !there.own.disk->keeps_bitmap(there.peer.id)) {
+    if (!there.own.has_disk(disk::negotiating) || !there.own.disk->keeps_bitmap(there.peer.id)) {
         return nullptr;
     }
     return &there.own.disk->checkpoint_block.counters.at(
@@ -191,7 +190,7 @@ void checkpoints::advance_now(std::function<void()> done) {
         other->each_volume([this](peer_volume& each) {
             each.checkpoints.awaited_above.reset();
             if (exchanges_counters(each) && each.connected() &&
-                each.state.peer_disk >= state::disk::inconsistent) {
+                each.state.peer_disk >= disk::inconsistent) {
                 each.checkpoints.is_due = true;
                 each.checkpoints.awaited_above = each.checkpoints.heard->own;
                 tick_.arm(context_.now());

@@ -6,14 +6,11 @@
 #include <vector>
 
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/state/checkpoint.hpp"
 #include "kernel/wire/integrity_payloads.hpp"
 
 namespace lockstep::replica {
-
-class resource_context;
-struct peer_volume;
-struct volume;
 
 class checkpoints {
 public:

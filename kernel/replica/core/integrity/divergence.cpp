@@ -5,8 +5,7 @@
 namespace lockstep::replica {
 
 std::uint64_t changed_since(const peer_volume& there) {
-    if (!there.own.has_disk(state::disk::negotiating) ||
-        !there.own.disk->keeps_bitmap(there.peer.id)) {
+    if (!there.own.has_disk(disk::negotiating) || !there.own.disk->keeps_bitmap(there.peer.id)) {
         return 0;
     }
     return there.own.disk->checkpoint_block.bitmap_times.at(

@@ -3,9 +3,9 @@
 
 #include <cstdint>
 
-namespace lockstep::replica {
+#include "kernel/replica/core/parts.hpp"
 
-struct peer_volume;
+namespace lockstep::replica {
 
 // When the local disk went on without the peer.
 std::uint64_t changed_since(const peer_volume& there);

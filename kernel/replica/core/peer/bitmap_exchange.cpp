@@ -9,7 +9,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
 using wire::command;
 
 namespace {
@@ -186,7 +185,7 @@ void bitmap_exchange::received_all(peer_volume& target) {
 
 void bitmap_exchange::sent_all(peer_volume& target) {
     if (target.state.connection == connection::wf_bitmap_t) {
-        context_.plane->states.change(target, state::state_change{}.with(connection::wf_sync_uuid),
+        context_.plane->states.change(target, state_change{}.with(connection::wf_sync_uuid),
                                       state::change_kind::hard);
     }
 }

@@ -9,14 +9,11 @@
 #include <array>
 #include <cstddef>
 
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/wire/bitmap_transfer.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class resource_context;
-class peer;
-struct peer_volume;
 
 class bitmap_exchange {
 public:

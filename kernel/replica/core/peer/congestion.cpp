@@ -6,8 +6,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-
 congestion::congestion(peer& with) : peer_(with) {}
 
 void congestion::entered(app_request& write) {

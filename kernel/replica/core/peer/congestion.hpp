@@ -12,12 +12,9 @@
 
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class peer;
-struct peer_volume;
-struct app_request;
 
 // How long a node stays Ahead at least, and how often it looks whether the peer has caught up.
 constexpr instant ahead_time = nanoseconds_per_second;

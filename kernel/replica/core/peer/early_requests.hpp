@@ -8,11 +8,10 @@
 #include <cstdint>
 #include <vector>
 
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/wire/earlier_form.hpp"
 
 namespace lockstep::replica {
-
-class peer;
 
 class early_requests {
 public:

@@ -33,7 +33,7 @@ wire::digest response_to(const wire::auth_challenge& challenge, const peer& with
 
 handshake::handshake(peer& with)
     : peer_(with), context_(with.context), deadline_(context_.clock, [this] {
-          peer_.drop_link(state::connection::network_failure,
+          peer_.drop_link(connection::network_failure,
                           "the peer did not answer during the handshake" +
                               std::string(asked_for_secret_ ? where_it_ended() : ""));
       }) {}
@@ -98,7 +98,7 @@ void handshake::unexpected(command code) {
         }
         return;
     }
-    peer_.drop_link(state::connection::protocol_error,
+    peer_.drop_link(connection::protocol_error,
                     fmt::format("{} was not expected during the handshake", wire::name(code)));
 }
 

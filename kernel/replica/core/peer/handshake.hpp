@@ -16,13 +16,10 @@
 #include <string_view>
 
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class resource_context;
-class peer;
-struct peer_volume;
 
 enum class handshake_phase : std::uint8_t {
     idle,

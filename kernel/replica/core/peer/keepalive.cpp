@@ -104,7 +104,7 @@ void keepalive::check() {
             send_ping();
             return;
         }
-        peer_.drop_link(state::connection::network_failure, "PingAck did not arrive in time.");
+        peer_.drop_link(connection::network_failure, "PingAck did not arrive in time.");
         return;
     }
     const instant waits_since =
@@ -129,14 +129,14 @@ void keepalive::check_stalled() {
         return since == never ? instant{0} : now - since;
     };
     if (blocked_for(channel::meta) >= limit) {
-        peer_.drop_link(state::connection::network_failure,
+        peer_.drop_link(connection::network_failure,
                         "the peer does not read from the meta connection");
         return;
     }
     if (blocked_for(channel::data) >= limit) {
         ++stalled_for_;
         if (peer_.net.ko_count > 0 && stalled_for_ >= peer_.net.ko_count) {
-            peer_.drop_link(state::connection::timeout,
+            peer_.drop_link(connection::timeout,
                             "the peer does not read from the data connection (ko-count)");
             return;
         }
@@ -146,7 +146,7 @@ void keepalive::check_stalled() {
     }
     const instant oldest = peer_.transfers.oldest_sent();
     if (peer_.net.ko_count > 0 && oldest != never && oldest + limit * peer_.net.ko_count <= now) {
-        peer_.drop_link(state::connection::timeout,
+        peer_.drop_link(connection::timeout,
                         fmt::format("the peer did not answer a write for {} s (timeout x ko-count)",
                                     limit * peer_.net.ko_count / nanoseconds_per_second));
         return;

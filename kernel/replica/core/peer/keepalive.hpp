@@ -12,11 +12,9 @@
 #include <vector>
 
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class resource_context;
-class peer;
 
 class keepalive {
 public:

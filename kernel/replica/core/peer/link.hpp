@@ -14,9 +14,6 @@
 
 namespace lockstep::replica {
 
-class resource_context;
-class peer;
-
 class link {
 public:
     explicit link(peer& to);

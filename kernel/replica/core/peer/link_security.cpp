@@ -29,12 +29,12 @@ void link_security::options_changed(const options::net_options& before) {
         return;
     }
     if (!peer_.link.up) {
-        if (peer_.common.connection == state::connection::wf_connection) {
+        if (peer_.common.connection == connection::wf_connection) {
             peer_.sockets.close_link();
             peer_.sockets.open_link(peer_.net);
         }
     } else if (peer_.handshake.before_parameters()) {
-        peer_.drop_link(state::connection::network_failure,
+        peer_.drop_link(connection::network_failure,
                         "the security settings changed during the handshake");
     } else if (peer_.handshake.peer_compares_security()) {
         const std::uint64_t salt = peer_.context.world.random_number();

@@ -7,11 +7,10 @@
 #include <string>
 
 #include "kernel/options/options.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/wire/integrity_payloads.hpp"
 
 namespace lockstep::replica {
-
-class peer;
 
 class link_security {
 public:

@@ -15,12 +15,10 @@
 #include <optional>
 
 #include "kernel/replica/api/peer_id.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class resource_context;
-class peer;
 
 // What Lockstep says in the part of the packet that DRBD sends as zeros and does not read.
 struct lockstep_words {

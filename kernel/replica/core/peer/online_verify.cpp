@@ -10,7 +10,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
 using wire::command;
 
 namespace {
@@ -355,7 +354,7 @@ void online_verify::end(peer_volume& target) {
         target.own.disk->store_bitmap([](bool) {});
     }
     target.reset_run();
-    context_.plane->states.change(target, state::state_change{}.with(connection::connected),
+    context_.plane->states.change(target, state_change{}.with(connection::connected),
                                   state::change_kind::hard);
     if (found > 0) {
         helpers_.call_for_peer("out-of-sync", target, {});

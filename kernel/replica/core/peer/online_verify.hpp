@@ -13,11 +13,6 @@
 
 namespace lockstep::replica {
 
-class helpers;
-class resource_context;
-class peer;
-struct peer_volume;
-
 class online_verify {
 public:
     online_verify(peer& with, helpers& handlers);

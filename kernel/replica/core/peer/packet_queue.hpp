@@ -11,12 +11,12 @@
 #include "kernel/replica/containers/buffer_pool.hpp"
 #include "kernel/replica/containers/intrusive_list.hpp"
 #include "kernel/replica/containers/object_pool.hpp"
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
 
 class sent_writes;
-struct app_request;
 
 struct in_output {};
 

@@ -35,9 +35,6 @@
 
 namespace lockstep::replica {
 
-class machinery;
-class resource_context;
-
 class peer {
 public:
     peer(machinery& resource, peer_id which, std::uint32_t read_lease_ms);

@@ -34,11 +34,6 @@
 
 namespace lockstep::replica {
 
-class local_disk;
-class disk_management;
-class resource_context;
-class peer;
-
 struct in_receiver {};
 
 struct peer_epoch : list_hook<in_receiver> {

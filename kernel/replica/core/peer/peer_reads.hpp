@@ -7,12 +7,6 @@
 
 namespace lockstep::replica {
 
-class disk_management;
-class resource_context;
-class peer;
-struct volume;
-struct peer_volume;
-
 class peer_reads {
 public:
     peer_reads(peer& of, disk_management& disks);

@@ -9,11 +9,6 @@
 
 namespace lockstep::replica {
 
-class resource_context;
-class peer;
-struct volume;
-struct peer_volume;
-
 class peer_requests {
 public:
     explicit peer_requests(peer& of);

@@ -29,8 +29,6 @@
 namespace lockstep::replica {
 
 class bitmap;
-class peer;
-struct volume;
 
 // A resync or an online verify.
 struct sync_run {

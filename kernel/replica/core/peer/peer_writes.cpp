@@ -11,7 +11,6 @@
 
 namespace lockstep::replica {
 
-using state::disk;
 using wire::command;
 namespace data_flag = wire::data_flag;
 
@@ -42,7 +41,7 @@ void peer_writes::discard_received(peer_volume& target, command code,
     }
     peer_request* write = peer_.requests.take(target, peer_request::kind::write);
     if (write == nullptr) {
-        peer_.drop_link(state::connection::network_failure, "too many requests of the peer");
+        peer_.drop_link(connection::network_failure, "too many requests of the peer");
         return;
     }
     // Deterministic on both sides: zeros, deallocated where that may be.
@@ -84,7 +83,7 @@ void peer_writes::received(peer_request& write) {
             write.flags |= data_flag::send_receive_ack;
         }
     }
-    if (target.state.connection == state::connection::verify_s) {
+    if (target.state.connection == connection::verify_s) {
         spoil_comparisons(target.own, write, peer_request::kind::verify_read);
     }
     if (!peer_.epochs.add(write)) {
@@ -346,8 +345,8 @@ void peer_writes::done(peer_request& write, int error) {
         }
     } else if (wants_ack) {
         const auto connection = target.state.connection;
-        const bool syncing = connection >= state::connection::sync_source &&
-                             connection <= state::connection::paused_sync_t;
+        const bool syncing =
+            connection >= connection::sync_source && connection <= connection::paused_sync_t;
         // What was marked since a write of an earlier connection is not settled by it: the Primary
         // may have written there again meanwhile.
         const bool in_sync = syncing && peer_.requests.current(write) &&

@@ -12,12 +12,6 @@
 
 namespace lockstep::replica {
 
-class disk_management;
-class resource_context;
-class peer;
-struct volume;
-struct peer_volume;
-
 class peer_writes {
 public:
     peer_writes(peer& of, disk_management& disks);

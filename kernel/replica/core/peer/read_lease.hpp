@@ -37,9 +37,6 @@
 
 namespace lockstep::replica {
 
-class resource_context;
-class peer;
-
 class read_lease {
 public:
     // length_ms: 0 for none, else at most read_lease_ms_max.

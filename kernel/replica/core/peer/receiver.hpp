@@ -10,12 +10,6 @@
 
 namespace lockstep::replica {
 
-class checkpoints;
-class read_path;
-class resource_context;
-class peer;
-struct peer_volume;
-
 class receiver {
 public:
     receiver(peer& from, read_path& reads, replica::checkpoints& tracker);

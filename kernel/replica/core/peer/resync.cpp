@@ -7,9 +7,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
-
 namespace {
 
 bool disks_take_part(const state::volume_state& at) {

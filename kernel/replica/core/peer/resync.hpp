@@ -12,11 +12,6 @@
 
 namespace lockstep::replica {
 
-class disk_management;
-class resource_context;
-class peer;
-struct peer_volume;
-
 // Between the decision for a sync and its end.
 bool is_syncing(state::connection value);
 // SyncSource and SyncTarget, paused or not.

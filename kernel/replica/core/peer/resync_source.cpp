@@ -11,8 +11,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-using state::disk;
 using wire::command;
 
 void resync_runner::block_requested(peer_volume& target, const wire::block_request& request,

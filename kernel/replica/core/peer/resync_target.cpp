@@ -9,8 +9,6 @@
 
 namespace lockstep::replica {
 
-using state::connection;
-
 namespace {
 
 // With so many under way neither the link nor a disk is idle.

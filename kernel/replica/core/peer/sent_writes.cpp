@@ -88,7 +88,7 @@ bool sent_writes::fits_link(const app_request& write) const {
 void sent_writes::connect_again(const char* why) {
     context_.defer([this, why, serial = peer_.link.serial] {
         if (peer_.link.up && peer_.link.serial == serial) {
-            peer_.drop_link(state::connection::network_failure, why);
+            peer_.drop_link(connection::network_failure, why);
         }
     });
 }
@@ -124,8 +124,8 @@ void sent_writes::send(app_request& write, bool own_disk_counts) {
     peer_.congestion.entered(write);
     half.net = net_part::queued;
     half.sent_at = context_.now();
-    const bool resyncing = there.state.connection >= state::connection::sync_source &&
-                           there.state.connection <= state::connection::paused_sync_t;
+    const bool resyncing = there.state.connection >= connection::sync_source &&
+                           there.state.connection <= connection::paused_sync_t;
     half.may_set_in_sync = resyncing;
     // Without a good disk here it is the peer's that counts, whatever the protocol.
     half.ack = wanted_ack_of(resyncing || (!own_disk_counts && peer_.link.rules.has_ack_flags()));
@@ -201,15 +201,13 @@ void sent_writes::handed_over(app_request& write) {
 }
 
 bool sends_data(const state::peer_part& now) {
-    return now.peer_disk == state::disk::up_to_date ||
-           (now.peer_disk >= state::disk::inconsistent &&
-            now.connection >= state::connection::wf_bitmap_t &&
-            now.connection < state::connection::ahead);
+    return now.peer_disk == disk::up_to_date ||
+           (now.peer_disk >= disk::inconsistent && now.connection >= connection::wf_bitmap_t &&
+            now.connection < connection::ahead);
 }
 
 bool sends_out_of_sync(const state::peer_part& now) {
-    return now.connection == state::connection::ahead ||
-           now.connection == state::connection::wf_bitmap_s;
+    return now.connection == connection::ahead || now.connection == connection::wf_bitmap_s;
 }
 
 } // namespace lockstep::replica

@@ -8,10 +8,6 @@
 
 namespace lockstep::replica {
 
-class resource_context;
-class write_path;
-class peer;
-
 // Does a write go to the peer as data in this state; or as OUT_OF_SYNC?
 bool sends_data(const state::peer_part& now);
 bool sends_out_of_sync(const state::peer_part& now);

@@ -211,7 +211,7 @@ void transfer_log::link_lost() {
 // Only a write that is kept can be sent again. Under protocol A a Primary without its disk goes on,
 // and its next flush reports the possible loss.
 bool transfer_log::has_unflushed_writes(const volume& target) const {
-    if (peer_.net.protocol == options::protocol::a && !target.has_disk(state::disk::up_to_date)) {
+    if (peer_.net.protocol == options::protocol::a && !target.has_disk(disk::up_to_date)) {
         return false;
     }
     for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
@@ -240,7 +240,7 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack, const for_
     if (oldest == nullptr || !oldest->barrier_sent || oldest->number != number ||
         oldest->writes - oldest->confirmed != ack.set_size) {
         peer_.drop_link(
-            state::connection::protocol_error,
+            connection::protocol_error,
             fmt::format("BARRIER_ACK {} for {} writes does not fit barrier {} for {} writes",
                         number, ack.set_size, oldest != nullptr ? oldest->number : 0,
                         oldest != nullptr ? oldest->writes : 0));
@@ -380,7 +380,7 @@ void transfer_log::send_again(const for_write& send) {
             if (some_lost) {
                 flush->target->has_lost_writes = false; // this flush reports it
                 peer_.sent.flush_reached_peer(*flush, false);
-            } else if (peer_.of(*flush->target).state.peer_disk < state::disk::inconsistent) {
+            } else if (peer_.of(*flush->target).state.peer_disk < disk::inconsistent) {
                 // Nothing flushes the disk that it had, which counts until somebody says otherwise.
                 peer_.sent.flush_reached_peer(*flush, false);
             } else {

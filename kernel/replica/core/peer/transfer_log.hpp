@@ -25,11 +25,6 @@
 
 namespace lockstep::replica {
 
-class resource_context;
-class write_path;
-class peer;
-struct volume;
-
 struct in_log {};
 
 // Requests, linked by their halves for one peer.

@@ -9,13 +9,11 @@
 
 #include <cstdint>
 
+#include "kernel/replica/core/parts.hpp"
 #include "kernel/replica/core/peer/vote.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
-
-class peer;
-class resource_context;
 
 // RETRY outranks NO, because a NO may come from a state that is just passing.
 vote sum_of(vote one, vote other);

@@ -18,10 +18,6 @@
 
 namespace lockstep::replica {
 
-class peer;
-struct volume;
-struct peer_volume;
-
 class write_conflicts {
 public:
     explicit write_conflicts(peer& with);

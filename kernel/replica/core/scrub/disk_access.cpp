@@ -18,7 +18,7 @@ using kind = peer_request::kind;
 
 bool is_allowed(const peer_request& request) {
     const peer_volume& there = *request.target;
-    return there.own.has_disk(state::disk::up_to_date) && there.own.move == nullptr &&
+    return there.own.has_disk(disk::up_to_date) && there.own.move == nullptr &&
            request.sector + request.sectors() <= there.own.size_sectors &&
            there.peer.requests.current(request) &&
            (request.what == kind::own_scrub || may_lead(there));

@@ -5,15 +5,14 @@
 namespace lockstep::replica::scrub {
 
 bool has_other_primary(const volume& target) {
-    return std::ranges::any_of(target.at, [](const peer_volume* each) {
-        return each->state.peer_role == state::role::primary;
-    });
+    return std::ranges::any_of(
+        target.at, [](const peer_volume* each) { return each->state.peer_role == role::primary; });
 }
 
 bool is_in_sync(const peer_volume& there) {
     const volume& target = there.own;
-    if (!target.has_disk(state::disk::up_to_date) || target.move != nullptr ||
-        there.state.connection > state::connection::connected) {
+    if (!target.has_disk(disk::up_to_date) || target.move != nullptr ||
+        there.state.connection > connection::connected) {
         return false;
     }
     return target.context.plane->scrubs.should_be_equal(there);
@@ -34,7 +33,7 @@ participants participants_of(const volume& target) {
     found.size_sectors = target.size_sectors;
     for (const peer_volume* each : target.at) {
         if ((own->peers & bit_of(each->peer.id)) != 0 &&
-            each->state.connection == state::connection::connected &&
+            each->state.connection == connection::connected &&
             each->peer.link.rules.checks_integrity) {
             found.peers |= bit_of(each->peer.id);
             found.connections += each->peer.link.serial;

@@ -5,10 +5,7 @@
 
 #include "kernel/replica/core/scrub/job.hpp"
 
-namespace lockstep::replica {
-class disk_management;
-class helpers;
-} // namespace lockstep::replica
+namespace lockstep::replica {} // namespace lockstep::replica
 
 namespace lockstep::replica::scrub {
 

@@ -239,7 +239,7 @@ void auto_promote::start_promotions() {
             all_.plane->commands.promote(all_, each.force, std::move(each.done));
             continue;
         }
-        outcome refusal = outcome_of(state::verdict::refused_by_peer);
+        outcome refusal = outcome_of(verdict::refused_by_peer);
         refusal.remedy =
             fmt::format("The device is open for reading on {}. Close it there, or use --force.",
                         reader->node_ids ? reader->label() : "the peer");

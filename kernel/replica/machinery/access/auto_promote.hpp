@@ -20,8 +20,6 @@
 
 namespace lockstep::replica {
 
-class machinery;
-
 class auto_promote final : io_sink {
 public:
     explicit auto_promote(machinery& all);

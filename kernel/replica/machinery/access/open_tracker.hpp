@@ -6,11 +6,9 @@
 #include <string_view>
 
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class resource_context;
-struct volume;
 
 class open_tracker {
 public:

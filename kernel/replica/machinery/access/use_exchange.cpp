@@ -27,13 +27,13 @@ bool use_exchange::has_promoting_peer() const {
 
 bool use_exchange::has_lasting_primary() const {
     return std::ranges::any_of(context_.peers, [](const peer* each) {
-        return each->common.peer_role == state::role::primary && !each->use.received.is_reading;
+        return each->common.peer_role == role::primary && !each->use.received.is_reading;
     });
 }
 
 const peer* use_exchange::reading_peer() const {
     const auto found = std::ranges::find_if(context_.peers, [](const peer* each) {
-        return each->use.received.is_reading && each->common.peer_role != state::role::primary;
+        return each->use.received.is_reading && each->common.peer_role != role::primary;
     });
     return found != context_.peers.end() ? *found : nullptr;
 }

@@ -8,11 +8,9 @@
 #pragma once
 
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/core/parts.hpp"
 
 namespace lockstep::replica {
-
-class peer;
-class resource_context;
 
 class use_exchange {
 public:

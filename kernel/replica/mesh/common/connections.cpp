@@ -35,7 +35,7 @@ void forget_reports(peer_volume& peer_device, connection next) {
 
 void set_connection(peer& remote, connection next) {
     remote.common.connection = next;
-    remote.common.peer_role = state::role::unknown;
+    remote.common.peer_role = role::unknown;
     remote.each_volume([next](peer_volume& each) { forget_reports(each, next); });
     schedule_of(remote).changed();
     remote.all.world.changed();
@@ -82,7 +82,7 @@ bool disconnect_outdates(const peer& remote) {
 bool leaves_outdated(const machinery& resource) {
     const peer* const leader = leader_of(resource);
     return leader != nullptr && is_disconnecting(*leader) &&
-           leader->common.peer_role == state::role::primary && disconnect_outdates(*leader) &&
+           leader->common.peer_role == role::primary && disconnect_outdates(*leader) &&
            any_volume(resource, is_member);
 }
 
@@ -222,14 +222,14 @@ void disconnect(peer& remote, on_outcome done) {
             ? is_our_leader(remote)
             : is_primary(remote) && has_same_vote(remote) && state_of(remote).received->forwards;
     if (!remote.has_net) {
-        done(outcome_of(state::verdict::nothing_to_do));
+        done(outcome_of(verdict::nothing_to_do));
     } else if (carries_requests) {
-        outcome refusal = outcome_of(state::verdict::no_up_to_date_disk);
+        outcome refusal = outcome_of(verdict::no_up_to_date_disk);
         refusal.remedy =
             "both nodes are Primary, and need this connection: demote one of them first";
         done(refusal);
     } else if (remote.any_volume(connects_only_copy)) {
-        done(outcome_of(state::verdict::no_up_to_date_disk));
+        done(outcome_of(verdict::no_up_to_date_disk));
     } else {
         state_of(remote).disconnect_commands.push_back(std::move(done));
         begin_disconnect(remote, {}, parting::by_command);

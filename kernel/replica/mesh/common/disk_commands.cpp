@@ -8,8 +8,6 @@
 
 namespace lockstep::replica::mesh {
 
-using state::verdict;
-
 outcome may_detach(const volume& device) {
     const wire::roster& set = state_of(device).membership;
     const node_mask others = ~own_bit(device);

@@ -180,7 +180,7 @@ void fencing::begin_term() {
     }
 }
 
-std::optional<state::verdict> fencing::fence_for_promotion(candidacy& attempt) {
+std::optional<verdict> fencing::fence_for_promotion(candidacy& attempt) {
     const auto next = std::ranges::find_if(resource_.peers,
                                            [this](const peer* each) { return needs_call(*each); });
     // The handler may still power off a peer that has connected since.
@@ -188,19 +188,19 @@ std::optional<state::verdict> fencing::fence_for_promotion(candidacy& attempt) {
         return std::nullopt;
     }
     if (next == resource_.peers.end()) {
-        return state::verdict::success;
+        return verdict::success;
     }
     if (handler_runs()) {
         return std::nullopt;
     }
     if (was_refused_for(bit_of(**next))) {
-        return state::verdict::primary_needs_peer;
+        return verdict::primary_needs_peer;
     }
     // A handler believes only a node with all data, and the survivors may still be reconciling.
     if (any_volume(resource_, [](const volume& each) {
             return each.has_disk() && !each.has_disk(disk::up_to_date);
         })) {
-        return state::verdict::in_transient_state;
+        return verdict::in_transient_state;
     }
     attempt.has_called_handler = true;
     fence_peer(**next, "promotion");

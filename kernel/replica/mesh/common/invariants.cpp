@@ -56,7 +56,7 @@ const char* broken_invariant(node& self) {
     if (self.schedule.is_due()) {
         return "An event ends only after the node has acted on all its changes.";
     }
-    if (self.role.is_primary() != (self.resource.common.role == state::role::primary)) {
+    if (self.role.is_primary() != (self.resource.common.role == role::primary)) {
         return "The data path is Primary exactly on a leader or a superseded node.";
     }
     for (const auto& [number, each] : self.resource.volumes) {

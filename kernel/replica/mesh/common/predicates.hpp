@@ -9,8 +9,6 @@
 
 namespace lockstep::replica::mesh {
 
-using state::connection;
-using state::disk;
 using state::kinship;
 
 // DRBD's code for a request that is not valid.

@@ -8,8 +8,6 @@
 
 namespace lockstep::replica::mesh {
 
-using state::verdict;
-
 bool reaches_data(const volume& device) {
     return device.has_disk(disk::up_to_date) || any_report(device, [&](const report& received) {
                return reports_up_to_date(received) && !is_overtaken(device, received);
@@ -115,7 +113,7 @@ void announce_forwarder_role(machinery& resource) {
     const bool is_on = is_forwarder(resource);
     resource.log(log_level::info,
                  is_on ? "role( Secondary -> Primary )" : "role( Primary -> Secondary )");
-    resource.world.role_changed(is_on ? state::role::primary : state::role::secondary);
+    resource.world.role_changed(is_on ? role::primary : role::secondary);
     resource.world.changed();
 }
 

@@ -63,7 +63,7 @@ static state::policy_result apply_policies(const peer_volume& peer_device, const
     input.after_sb_0pri = net.after_sb_0pri;
     input.after_sb_1pri = net.after_sb_1pri;
     input.after_sb_2pri = net.after_sb_2pri;
-    input.self.role = is_used_here(peer_device) ? state::role::primary : state::role::secondary;
+    input.self.role = is_used_here(peer_device) ? role::primary : role::secondary;
     input.self.bits = peer_device.bits().weight() != 0 ? 1 : 0;
     input.peer.bits = has_changes_there(peer_device, received) ? 1 : 0;
     input.resolve_conflicts = loses_tie(peer_device, received);

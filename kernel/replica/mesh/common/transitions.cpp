@@ -105,7 +105,7 @@ void set_suspension(machinery& resource, state::own_part next) {
 
 void publish_role(machinery& resource, bool is_hidden) {
     state::own_part next = resource.common;
-    next.role = is_primary(resource) ? state::role::primary : state::role::secondary;
+    next.role = is_primary(resource) ? role::primary : role::secondary;
     next.suspended_no_data = next.suspended_fencing = false;
     set_common(resource, next, is_hidden);
 }

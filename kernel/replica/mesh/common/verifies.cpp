@@ -2,8 +2,6 @@
 
 namespace lockstep::replica::mesh {
 
-using state::verdict;
-
 outcome may_verify(const peer_volume& peer_device) {
     if (peer_device.peer.net.verify_alg.empty()) {
         return outcome_of(verdict::no_verify_algorithm);

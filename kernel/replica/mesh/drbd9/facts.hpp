@@ -11,9 +11,7 @@
 #include "kernel/state/handshake.hpp"
 #include "kernel/wire/payloads.hpp"
 
-namespace lockstep::replica {
-class peer;
-}
+namespace lockstep::replica {}
 
 namespace lockstep::replica::drbd9 {
 

@@ -284,7 +284,7 @@ void drive_meeting(peer& other) {
         give_meaning(other, made);
         begin_comparing(other);
         propose(all, &other,
-                state::state_change{}.with(connection::wf_report_params).with(all.common.role),
+                state_change{}.with(connection::wf_report_params).with(all.common.role),
                 std::move(made));
     } else if (known.stage == stage::compares && !known.has_spoken) {
         speak(other);

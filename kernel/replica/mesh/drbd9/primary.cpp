@@ -16,8 +16,6 @@ namespace lockstep::replica::drbd9 {
 
 namespace {
 
-using state::verdict;
-
 constexpr instant time_to_be_promoted = seconds(20);
 
 bool sees_primary(const volume& target) {
@@ -114,7 +112,7 @@ void propose_promotion(machinery& all) {
                                 result == vote::yes ? verdict::success : verdict::refused_by_peer);
         }
     };
-    propose(all, nullptr, state::state_change{}.with(role::primary), std::move(made));
+    propose(all, nullptr, state_change{}.with(role::primary), std::move(made));
 }
 
 wire::roster next_roster(volume& target) {

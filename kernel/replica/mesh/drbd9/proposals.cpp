@@ -115,13 +115,13 @@ bool propose_verify(peer_volume& there, const on_outcome& done) {
                    [](peer_volume& found) { begin_verify(found, connection::verify_s); });
     made.ended = [&all = there.peer.all, begin = std::move(made.ended), done](vote result) {
         begin(result);
-        const auto refusal = result == vote::no ? state::verdict::refused_by_peer
-                                                : state::verdict::concurrent_change;
+        const auto refusal =
+            result == vote::no ? verdict::refused_by_peer : verdict::concurrent_change;
         all.defer([done, result, refusal] {
             done(result == vote::yes ? outcome{} : outcome_of(refusal));
         });
     };
-    propose(there.peer.all, &there.peer, state::state_change{}.with(connection::verify_s),
+    propose(there.peer.all, &there.peer, state_change{}.with(connection::verify_s),
             std::move(made));
     return true;
 }

@@ -105,9 +105,8 @@ bool may_propose(machinery& all) {
     return !facts_of(all).transaction && has_come(all, facts_of(all).proposes_from);
 }
 
-void propose(machinery& all, const peer* target, const state::state_change& wanted,
-             transaction made) {
-    const state::state_change asked = state::to_drbd_9(wanted);
+void propose(machinery& all, const peer* target, const state_change& wanted, transaction made) {
+    const state_change asked = state::to_drbd_9(wanted);
     made.request = {.transaction = static_cast<std::uint32_t>(mesh::random_id(all)),
                     .flags = wire::twopc_flag::always | wire::twopc_flag::has_reachable,
                     .initiator = *all.node_id,

@@ -11,8 +11,6 @@
 
 namespace lockstep::replica::mesh::native {
 
-using state::verdict;
-
 void withdraw_vote(machinery& resource) {
     const peer* const leader = leader_of(resource);
     const bool is_leader_lost = leader != nullptr && !state_of(*leader).received;

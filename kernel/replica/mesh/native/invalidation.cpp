@@ -6,8 +6,6 @@
 
 namespace lockstep::replica::mesh::native {
 
-using state::verdict;
-
 void invalidate_from(peer_volume& source, bool reset_bitmap, const on_outcome& done) {
     invalidate(source.own, reset_bitmap, done);
     exchange_of(source).is_chosen_source = source.own.state.disk == disk::inconsistent;

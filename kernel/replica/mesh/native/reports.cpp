@@ -145,12 +145,12 @@ void node_report_received(peer& sender, const wire::node_report& received) {
     const wire::node_report before =
         std::exchange(state_of(sender).received, received).value_or(wire::node_report{});
     const state::role role =
-        received.is_primary || received.forwards ? state::role::primary : state::role::secondary;
+        received.is_primary || received.forwards ? role::primary : role::secondary;
     sender.common.peer_role = role;
     sender.each_volume([role](peer_volume& each) {
         state::peer_part next = each.state;
         next.peer_role = role;
-        state_of(each).is_ahead &= role == state::role::primary;
+        state_of(each).is_ahead &= role == role::primary;
         set_state(each, next);
     });
     if (before.primary_path != received.primary_path) {
