@@ -113,7 +113,7 @@ void assembly::release_pair() {
     pair_->end_round();
     run_rounds();
     if (!helpers.runs_any_before(first_handler_of_mesh_) && !pair_->reads.holds_any() &&
-        !mesh::any_volume(*this, may_call_back)) {
+        !any_volume(*this, may_call_back)) {
         first_plane = nullptr;
         pair_.reset();
     }

@@ -30,7 +30,7 @@ outcome resource::set_node_id(std::uint32_t own) {
         const std::int32_t stored = each.disk->stored_form().records().node_id;
         return stored >= 0 && std::cmp_not_equal(stored, own);
     };
-    if (parts_->node_id != own && mesh::any_volume(*parts_, cannot_take_id)) {
+    if (parts_->node_id != own && any_volume(*parts_, cannot_take_id)) {
         return refused(
             mesh::code_invalid,
             "the resource runs without a node-id, and has no attached metadata of v09 for this one",
@@ -103,7 +103,7 @@ void resource::forget_peer(std::uint32_t node_id, on_outcome done) {
     if (find_peer(node_id) || node_id == all.node_id) {
         judged = refused(mesh::code_invalid, fmt::format("node {} is still configured", node_id),
                          "take it out of the configuration first, then: drbdadm adjust");
-    } else if (mesh::any_volume(all, [](const volume& each) {
+    } else if (any_volume(all, [](const volume& each) {
                    return each.disk != nullptr && !each.has_disk();
                })) {
         judged = outcome_of(verdict::in_transient_state);

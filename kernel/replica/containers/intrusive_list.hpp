@@ -2,7 +2,9 @@
 // element inherits one list_hook<Tag> for each list that it can be in at the same time.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
+#include <iterator>
 
 #include "kernel/base/check.hpp"
 
@@ -16,6 +18,29 @@ struct list_hook {
     bool linked() const { return previous != nullptr; }
 };
 
+// Yields pointers, and null at the end. A loop may remove the element that it is at, but no other.
+template <class List, class T>
+class list_iterator {
+public:
+    using value_type = T*;
+    using difference_type = std::ptrdiff_t;
+
+    explicit list_iterator(const List& list) : list_(&list), next_(list.front()) { ++*this; }
+    T* operator*() const { return item_; }
+    list_iterator& operator++() {
+        item_ = next_;
+        next_ = item_ != nullptr ? list_->after(*item_) : nullptr;
+        return *this;
+    }
+    void operator++(int) { ++*this; }
+    bool operator==(std::default_sentinel_t) const { return item_ == nullptr; }
+
+private:
+    const List* list_;
+    T* item_ = nullptr;
+    T* next_;
+};
+
 template <class T, class Tag>
 class intrusive_list {
 public:
@@ -27,6 +52,8 @@ public:
 
     bool empty() const { return root_.following == &root_; }
     std::size_t size() const { return size_; }
+    auto begin() const { return list_iterator<intrusive_list, T>(*this); }
+    std::default_sentinel_t end() const { return {}; }
     T* front() const { return empty() ? nullptr : element(root_.following); }
     T* back() const { return empty() ? nullptr : element(root_.previous); }
     // The element behind `item`, or null.
@@ -53,6 +80,11 @@ public:
             remove(*item);
         }
         return item;
+    }
+
+    template <class Holds>
+    bool any(Holds holds) const {
+        return std::ranges::any_of(*this, [&](T* each) { return holds(*each); });
     }
 
     // Takes all of `other`, in order, behind what is here.

@@ -140,6 +140,15 @@ struct app_request : list_hook<in_waiting>, list_hook<in_stream>, list_hook<in_v
     void reset();
 };
 
+inline bool is_written_locally(const app_request& request) {
+    return request.is_write() && request.local == local_part::pending;
+}
+
+// Each of the two has `sector` and `sectors()`.
+bool overlap(const auto& one, const auto& other) {
+    return one.sector < other.sector + other.sectors() && other.sector < one.sector + one.sectors();
+}
+
 // Work that the peer or a resync started.
 struct peer_request : list_hook<in_waiting>, list_hook<in_volume> {
     enum class kind : std::uint8_t {
@@ -188,9 +197,7 @@ struct peer_request : list_hook<in_waiting>, list_hook<in_volume> {
     instant begun = 0;
 
     std::uint64_t sectors() const { return size / 512; }
-    bool overlaps(const peer_request& other) const {
-        return sector < other.sector + other.sectors() && other.sector < sector + sectors();
-    }
+    bool is_write() const { return what == kind::write; }
     void reset();
 };
 

@@ -103,6 +103,16 @@ private:
     std::vector<std::unique_ptr<local_disk>> buried_;
 };
 
+template <class Holds>
+bool any_volume(const resource_context& resource, Holds holds) {
+    return std::ranges::any_of(resource.volumes,
+                               [&](const auto& entry) { return holds(*entry.second); });
+}
+template <class Holds>
+bool all_volumes(const resource_context& resource, Holds holds) {
+    return !any_volume(resource, std::not_fn(holds));
+}
+
 template <class Use>
 void peer::each_volume(Use visit) const {
     for (auto& [number, each] : context.volumes) {
@@ -112,8 +122,7 @@ void peer::each_volume(Use visit) const {
 
 template <class Holds>
 bool peer::any_volume(Holds holds) const {
-    return std::ranges::any_of(context.volumes,
-                               [&](const auto& entry) { return holds(of(*entry.second)); });
+    return replica::any_volume(context, [&](const volume& each) { return holds(of(each)); });
 }
 
 } // namespace lockstep::replica

@@ -84,8 +84,7 @@ volume& machinery::add_volume(volume_number number, std::uint32_t minor) {
 bool machinery::idle() const {
     return std::ranges::all_of(
                peers, [](const replica::peer* each) { return each->transfers.drained(); }) &&
-           std::ranges::all_of(volumes,
-                               [](const auto& entry) { return write_path::idle(*entry.second); });
+           all_volumes(*this, [](const volume& each) { return write_path::idle(each); });
 }
 
 void machinery::wait_idle(bool may_wait, std::function<void(bool)> done) {
@@ -159,8 +158,7 @@ void machinery::run_rounds() {
         for (replica::peer* each : peers) {
             each->link.resume_receiving();
         }
-        again = again || has_deferred() || std::ranges::any_of(volumes, [](const auto& entry) {
-                    const volume& each = *entry.second;
+        again = again || has_deferred() || any_volume(*this, [](const volume& each) {
                     return each.check_gate || each.retry_overlaps || each.retry_slots ||
                            each.retry_data || each.retry_pump || each.retry_written;
                 });

@@ -54,8 +54,7 @@ bool resync_order::may_sync(const volume& target) const {
 }
 
 bool resync_order::depends_on_others() const {
-    return std::ranges::any_of(all_.volumes, [this](const auto& entry) {
-        const volume& one = *entry.second;
+    return any_volume(all_, [this](const volume& one) {
         return one.disk != nullptr && one.options.resync_after >= 0 &&
                find_minor(all_, one.options.resync_after) == nullptr;
     });

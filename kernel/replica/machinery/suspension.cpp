@@ -16,15 +16,8 @@ constexpr unsigned suspend_seconds_max = 60;
 constexpr int error_interrupted = 129;
 
 bool waits_for_local_disk(const machinery& all) {
-    for (const auto& [number, each] : all.volumes) {
-        const auto& requests = each->application_requests;
-        for (app_request* one = requests.front(); one != nullptr; one = requests.after(*one)) {
-            if (one->is_write() && one->local == local_part::pending) {
-                return true;
-            }
-        }
-    }
-    return false;
+    return any_volume(
+        all, [](const volume& each) { return each.application_requests.any(is_written_locally); });
 }
 
 bool waits_for_peer(const machinery& all) {

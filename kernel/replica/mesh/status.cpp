@@ -93,8 +93,7 @@ static std::string_view most_urgent_reason(const volume& device) {
 // The requests of a resync or a connection that has ended are never answered.
 static std::uint32_t unanswered_requests(const peer_volume& peer_device) {
     std::uint32_t count = 0;
-    const auto& requests = peer_device.own.peer_requests;
-    for (peer_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
+    for (peer_request* each : peer_device.own.peer_requests) {
         const bool is_owed =
             each->target == &peer_device && peer_device.peer.requests.current(*each);
         count += is_owed && !peer_requests::is_asked(each->interval) ? 1 : 0;

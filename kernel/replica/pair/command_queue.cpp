@@ -45,9 +45,7 @@ bool disturbs_attach(const volume* target, const state_change& wanted) {
 // Not with DRBD 9, which compares a new disk only after the two have parted.
 bool compares_disk(const machinery& all) {
     return !peer_of(all).link.rules.peer_is_drbd_9 &&
-           std::ranges::any_of(all.volumes, [](const auto& entry) {
-               return entry.second->state.disk == disk::negotiating;
-           });
+           any_volume(all, [](const volume& each) { return each.state.disk == disk::negotiating; });
 }
 
 // Our demotion is not on disk yet. If both lost power now, we would be a Primary that crashed as
@@ -119,12 +117,13 @@ bool command_queue::needs_peer(const job& current) const {
         pair_of(all_).connecting.is_open()) {
         return false;
     }
+    const auto changes_peer = [&current](const volume& each) {
+        const state::volume_state now = at_peer(each).whole_state();
+        return state::needs_cluster_wide(now, state::apply(now, current.wanted));
+    };
     if (!current.whole_resource) {
         const volume* target = all_.find(current.number);
-        return target != nullptr &&
-               state::needs_cluster_wide(
-                   at_peer(*target).whole_state(),
-                   state::apply(at_peer(*target).whole_state(), current.wanted));
+        return target != nullptr && changes_peer(*target);
     }
     if (all_.volumes.empty()) {
         return names_connection(current.wanted) &&
@@ -132,13 +131,7 @@ bool command_queue::needs_peer(const job& current) const {
                    connection::connected,
                    state::apply(pair_of(all_).common_state(), current.wanted).connection);
     }
-    for (const auto& [number, each] : all_.volumes) {
-        if (state::needs_cluster_wide(at_peer(*each).whole_state(),
-                                      state::apply(at_peer(*each).whole_state(), current.wanted))) {
-            return true;
-        }
-    }
-    return false;
+    return any_volume(all_, changes_peer);
 }
 
 void command_queue::begin(job& current) {
@@ -229,8 +222,8 @@ void command_queue::propose(job& current) {
 // A verify or a full sync: while both nodes are Connected for the sync of a new part to begin. And
 // a change of roles, by which both decide who is its source.
 bool command_queue::disturbs_resize(const volume* target, const state_change& wanted) const {
-    if (names_role(wanted) && std::ranges::any_of(all_.volumes, [](const auto& entry) {
-            return at_peer(*entry.second).connected() && resizes(*entry.second);
+    if (names_role(wanted) && any_volume(all_, [](const volume& each) {
+            return at_peer(each).connected() && resizes(each);
         })) {
         return true;
     }
@@ -407,8 +400,7 @@ void command_queue::answer(volume_number number, bool is_connection, verdict res
 // The peer writes alone as soon as it hears that we are Outdated: our disk says so before that.
 void command_queue::answer_when_stored(volume_number number, bool is_connection, verdict result,
                                        bool after_demotion) {
-    const bool falls_behind = std::ranges::any_of(all_.volumes, [](const auto& entry) {
-        const volume& each = *entry.second;
+    const bool falls_behind = any_volume(all_, [](const volume& each) {
         return each.disk != nullptr && each.state.disk == disk::outdated &&
                each.disk->superblock_dirty();
     });

@@ -30,15 +30,12 @@ std::string line_of(const volume& target) {
 continuity::continuity(machinery& all) : all_(all), kept_(all.world.kept_note()) {}
 
 void continuity::look() {
-    const auto everywhere = [this](auto holds) {
-        return std::ranges::all_of(all_.volumes,
-                                   [&](const auto& entry) { return holds(*entry.second); });
-    };
-    const bool in_sync = everywhere(is_in_sync);
-    const bool some_fail = !everywhere(
-        [](const volume& each) { return each.state.disk != disk::failed || !each.io_error_seen; });
+    const bool in_sync = all_volumes(all_, is_in_sync);
+    const bool some_fail = !all_volumes(all_, [](const volume& each) {
+        return each.state.disk != disk::failed || !each.io_error_seen;
+    });
     unbroken_ = in_sync ? peer_of(all_).net.protocol == options::protocol::c
-                        : unbroken_ && everywhere(has_disk);
+                        : unbroken_ && all_volumes(all_, has_disk);
     if (unbroken_ && in_sync) {
         keep(generations());
     } else if (in_sync || some_fail) {
@@ -47,8 +44,7 @@ void continuity::look() {
 }
 
 void continuity::disk_attached() {
-    const bool complete = std::ranges::all_of(
-        all_.volumes, [](const auto& entry) { return has_disk(*entry.second); });
+    const bool complete = all_volumes(all_, [](const volume& each) { return has_disk(each); });
     unbroken_ |= complete && kept_ == generations();
 }
 

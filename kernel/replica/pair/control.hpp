@@ -62,8 +62,8 @@ public:
     // I/O has to be suspended until current data are reachable again.
     bool awaits_data() const {
         return all.resource_options.on_no_data_accessible == options::on_no_data::suspend_io &&
-               std::ranges::any_of(all.volumes, [](const auto& entry) {
-                   return at_peer(*entry.second).whole_state().primary_without_data();
+               any_volume(all, [](const volume& each) {
+                   return at_peer(each).whole_state().primary_without_data();
                });
     }
 

@@ -49,15 +49,12 @@ options::fencing fencing::policy() const {
 }
 
 bool fencing::usable_disk() const {
-    return std::ranges::any_of(all_.volumes, [](const auto& entry) {
-        return entry.second->state.disk >= disk::consistent;
-    });
+    return any_volume(all_, [](const volume& each) { return each.state.disk >= disk::consistent; });
 }
 
 bool fencing::peer_is_out() const {
-    return std::ranges::all_of(all_.volumes, [](const auto& entry) {
-        return at_peer(*entry.second).state.peer_disk <= disk::outdated;
-    });
+    return all_volumes(
+        all_, [](const volume& each) { return at_peer(each).state.peer_disk <= disk::outdated; });
 }
 
 // A question about a disk ends with the connection; what it has frozen does not.
@@ -115,8 +112,8 @@ void fencing::ask(std::function<void(consent)> done) {
 
 bool fencing::has_unconfirmed_disk() const {
     return policy() == options::fencing::resource_and_stonith &&
-           std::ranges::any_of(all_.volumes, [](const auto& entry) {
-               return notes(*entry.second).is_unconfirmed && at_peer(*entry.second).connected();
+           any_volume(all_, [](const volume& each) {
+               return notes(each).is_unconfirmed && at_peer(each).connected();
            });
 }
 
@@ -219,8 +216,8 @@ void fencing::state_moved(volume& target, const state::volume_state& before,
     const bool was_connected = before.connection >= connection::connected;
     const bool is_connected = after.connection >= connection::connected;
     // One volume that comes or leaves while the others stay connected says nothing of the peer.
-    const bool among_others = std::ranges::any_of(all_.volumes, [&target](const auto& entry) {
-        return entry.second.get() != &target && at_peer(*entry.second).connected();
+    const bool among_others = any_volume(all_, [&target](const volume& each) {
+        return &each != &target && at_peer(each).connected();
     });
     const bool link_changes =
         was_connected != is_connected && !among_others && !at_peer(target).lacks_it();
@@ -246,15 +243,11 @@ void fencing::state_moved(volume& target, const state::volume_state& before,
         change_condition(subject::peer_disk);
         change_condition(subject::own_disk);
     }
-    const auto everywhere = [this](bool (*good)(const volume&)) {
-        return std::ranges::all_of(all_.volumes,
-                                   [good](const auto& entry) { return good(*entry.second); });
-    };
     // A resource is in sync only if all its volumes are.
-    if (before.peer_disk < disk::up_to_date && everywhere(peer_is_good)) {
+    if (before.peer_disk < disk::up_to_date && all_volumes(all_, peer_is_good)) {
         change_condition(subject::peer_disk);
     }
-    if (before.disk < disk::up_to_date && everywhere(own_is_good)) {
+    if (before.disk < disk::up_to_date && all_volumes(all_, own_is_good)) {
         change_condition(subject::own_disk);
     }
     const bool asks = after.role == role::primary &&
@@ -370,9 +363,8 @@ void fencing::overruled() {
 // is on record which one does not count.
 void fencing::thaw_if_settled() {
     const auto settled = [this](subject about, bool (*good)(const volume&)) {
-        return of(about) == standing::excused ||
-               std::ranges::all_of(all_.volumes, [good](const auto& entry) {
-                   return at_peer(*entry.second).lacks_it() || good(*entry.second);
+        return of(about) == standing::excused || all_volumes(all_, [good](const volume& each) {
+                   return at_peer(each).lacks_it() || good(each);
                });
     };
     if (!all_.common.suspended_fencing || !peer_of(all_).all_volumes_met() ||
@@ -388,9 +380,8 @@ void fencing::thaw_if_settled() {
 }
 
 void fencing::resync_finished() {
-    const bool in_sync = std::ranges::all_of(all_.volumes, [](const auto& entry) {
-        return own_is_good(*entry.second) && peer_is_good(*entry.second);
-    });
+    const bool in_sync = all_volumes(
+        all_, [](const volume& each) { return own_is_good(each) && peer_is_good(each); });
     if (in_sync && policy() != options::fencing::dont_care) {
         all_.helpers.call_for_resource("unfence-peer", "resync-finished", {});
     }
@@ -446,8 +437,7 @@ void fencing::take_peer_answer(int exit_code) {
         return;
     }
     if (state::fence_answer_of(exit_code) == fence_answer::unreachable &&
-        !std::ranges::any_of(all_.volumes,
-                             [](const auto& entry) { return own_is_good(*entry.second); })) {
+        !any_volume(all_, [](const volume& each) { return own_is_good(each); })) {
         all_.log(log_level::warning, "peer unreachable, doing nothing since disk != UpToDate");
         return;
     }

@@ -64,12 +64,7 @@ void leased_reads::settle() {
 }
 
 bool leased_reads::holds(const volume& target) const {
-    for (app_request* each = held_.front(); each != nullptr; each = held_.after(*each)) {
-        if (each->target == &target) {
-            return true;
-        }
-    }
-    return false;
+    return held_.any([&target](const app_request& each) { return each.target == &target; });
 }
 
 instant leased_reads::left_to_peer() const {

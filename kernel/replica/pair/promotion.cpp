@@ -105,8 +105,8 @@ private:
     }
 
     bool lost_disk_forbids_it() const {
-        if (force_ || std::ranges::none_of(all_.volumes, [](const auto& entry) {
-                return notes(at_peer(*entry.second)).is_out_for_lost_disk;
+        if (force_ || !any_volume(all_, [](const volume& each) {
+                return notes(at_peer(each)).is_out_for_lost_disk;
             })) {
             return false;
         }
@@ -202,18 +202,14 @@ private:
     }
 
     bool any_consistent() const {
-        for (const auto& [number, each] : all_.volumes) {
-            if (each->state.disk == disk::consistent) {
-                return true;
-            }
-        }
-        return false;
+        return any_volume(all_,
+                          [](const volume& each) { return each.state.disk == disk::consistent; });
     }
 
     // Perhaps it was outdated while the handler ran.
     bool some_disk_is_behind() const {
-        return std::ranges::any_of(all_.volumes, [](const auto& entry) {
-            const disk own = entry.second->state.disk;
+        return any_volume(all_, [](const volume& each) {
+            const disk own = each.state.disk;
             return own == disk::inconsistent || own == disk::outdated;
         });
     }

@@ -46,8 +46,8 @@ std::string_view recovery_obstacle(const machinery& all) {
         return "the other node may be Primary as well";
     }
     // What only the peer's cache has is kept in the memory of this engine.
-    const bool has_all = std::ranges::all_of(all.volumes, [](const auto& entry) {
-        return entry.second->has_disk(disk::up_to_date) && !entry.second->has_lost_writes;
+    const bool has_all = all_volumes(all, [](const volume& each) {
+        return each.has_disk(disk::up_to_date) && !each.has_lost_writes;
     });
     return has_all && !all.common.suspended_no_data ? "" : "a local disk is not UpToDate";
 }

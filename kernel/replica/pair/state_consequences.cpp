@@ -83,9 +83,8 @@ void state_changes::after_thaw(const state::volume_state& before,
         // And what the metadata of one volume knows of the peer says nothing of the others.
         const bool peer_settled =
             after.connection < connection::connected && before.peer_disk > disk::outdated &&
-            after.peer_disk <= disk::outdated &&
-            std::ranges::all_of(all_.volumes, [](const auto& entry) {
-                return at_peer(*entry.second).state.peer_disk <= disk::outdated;
+            after.peer_disk <= disk::outdated && all_volumes(all_, [](const volume& each) {
+                return at_peer(each).state.peer_disk <= disk::outdated;
             });
         if (peer_settled) {
             thaw_alone();
@@ -357,13 +356,10 @@ void state_changes::disconnect_at_once(std::string_view reason, parting how) {
 }
 
 static bool has_overdue_peer_write(const machinery& all, const volume& target) {
-    const auto& requests = target.peer_requests;
-    for (peer_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
-        if (each->what == peer_request::kind::write) {
-            return all.now() >= each->begun + deciseconds(peer_of(all).net.timeout_ds);
-        }
-    }
-    return false;
+    const peer_request* const oldest =
+        *std::ranges::find_if(target.peer_requests, &peer_request::is_write);
+    return oldest != nullptr &&
+           all.now() >= oldest->begun + deciseconds(peer_of(all).net.timeout_ds);
 }
 
 // With each new connection, a hung disk would stall the Primary for timeout x ko-count again.

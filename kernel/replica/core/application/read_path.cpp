@@ -138,8 +138,7 @@ void read_path::disk_given_up(app_request& read) {
 }
 
 void read_path::disk_attached(volume& target) {
-    for (app_request* each = target.application_requests.front(); each != nullptr;
-         each = target.application_requests.after(*each)) {
+    for (app_request* each : target.application_requests) {
         if (each->op == io_request::operation::read && each->local == local_part::failed) {
             each->local = local_part::none;
         }
@@ -155,8 +154,7 @@ bool read_path::leave_memory_to_disk(app_request& read) {
     const buffer_ref old = parent.buffer;
     std::memcpy(other.data(), old.data(), parent.buffer.size());
     volume& target = *read.target;
-    for (app_request* each = target.application_requests.front(); each != nullptr;
-         each = target.application_requests.after(*each)) {
+    for (app_request* each : target.application_requests) {
         if (each->parent == &parent) {
             each->memory = other.data() + (each->memory - old.data());
             each->buffer = other;
@@ -206,8 +204,7 @@ void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
 
 void read_path::peer_lost(peer_volume& there) {
     volume& target = there.own;
-    for (app_request* each = target.application_requests.front(); each != nullptr;) {
-        app_request* following = target.application_requests.after(*each);
+    for (app_request* each : target.application_requests) {
         if (each->op == io_request::operation::read &&
             each->at[there.peer.id].net == net_part::sent) {
             each->at[there.peer.id].net = net_part::none;
@@ -216,7 +213,6 @@ void read_path::peer_lost(peer_volume& there) {
             --there.counters.pending_reads;
             each->parent->is_direct ? finish(*each, EAGAIN) : begin_again(*each);
         }
-        each = following;
     }
 }
 

@@ -14,17 +14,12 @@ bool must_wait(const volume& target, const app_request& write) {
     if (target.in_flight.overlaps(write.sector, write.sectors())) {
         return true;
     }
-    peer_request* each = target.peer_waiting_overlap.front();
-    if (each == nullptr || !each->target->peer.net.allow_two_primaries ||
-        each->target->peer.link.resolve_conflicts) {
-        return false;
-    }
-    while (each != nullptr && !(each->what == peer_request::kind::write &&
-                                each->sector < write.sector + write.sectors() &&
-                                write.sector < each->sector + each->sectors())) {
-        each = target.peer_waiting_overlap.after(*each);
-    }
-    return each != nullptr;
+    const peer_request* const first = target.peer_waiting_overlap.front();
+    return first != nullptr && first->target->peer.net.allow_two_primaries &&
+           !first->target->peer.link.resolve_conflicts &&
+           target.peer_waiting_overlap.any([&write](const peer_request& each) {
+               return each.is_write() && overlap(each, write);
+           });
 }
 
 bool lacks_trim(const peer* other) {

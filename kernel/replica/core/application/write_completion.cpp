@@ -131,14 +131,11 @@ static bool has_ended_for_user_and_peers(const app_request& request) {
 
 // A disk that was dropped by force may never return its requests. They only hold memory then.
 bool write_path::idle(const volume& target) {
-    const auto& requests = target.application_requests;
-    for (app_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
-        const bool is_left_to_disk = each->on_disk && each->local != local_part::pending;
-        if (!is_left_to_disk || !has_ended_for_user_and_peers(*each)) {
-            return false;
-        }
-    }
-    return target.io_first == nullptr;
+    return target.io_first == nullptr &&
+           !target.application_requests.any([](const app_request& each) {
+               return !each.on_disk || each.local == local_part::pending ||
+                      !has_ended_for_user_and_peers(each);
+           });
 }
 
 void write_path::retire(app_request& request) {

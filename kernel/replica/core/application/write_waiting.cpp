@@ -11,13 +11,11 @@
 namespace lockstep::replica {
 
 void write_path::check_gate(volume& target) {
-    for (app_request* each = target.application_requests.front(); each != nullptr;) {
-        app_request* following = target.application_requests.after(*each);
+    for (app_request* each : target.application_requests) {
         // A read has nothing to hold back: it ends with its answer.
         if (each->started && !each->completed && each->op != io_request::operation::read) {
             check_complete(*each);
         }
-        each = following;
     }
 }
 
@@ -108,8 +106,7 @@ void write_path::disk_given_up(volume& target) {
     intrusive_list<app_request, in_waiting> waiting;
     waiting.append(target.waiting_log);
     waiting.append(target.waiting_slot);
-    for (app_request* each = target.application_requests.front(); each != nullptr;) {
-        app_request* following = target.application_requests.after(*each);
+    for (app_request* each : target.application_requests) {
         each->extent_held = false;
         each->disk_is_gone = true;
         if (each->on_disk && each->local == local_part::pending && target.detach_forced) {
@@ -120,7 +117,6 @@ void write_path::disk_given_up(volume& target) {
                 context_.plane->writes.local_part_ended(*each);
             }
         }
-        each = following;
     }
     while (app_request* write = waiting.pop_front()) {
         go(*write);

@@ -129,7 +129,7 @@ void handshake::features_received(const wire::connection_features& features,
     }
     const wire::protocol& agreed = agreement->rules;
     const bool only_the_first =
-        std::ranges::all_of(context_.volumes, [](const auto& entry) { return entry.first == 0; });
+        all_volumes(context_, [](const volume& each) { return each.number == 0; });
     if (!agreed.has_volumes() && !only_the_first) {
         peer_.disconnect_at_once(fmt::format(
             "the peer speaks protocol version {} at most, which carries volume 0 only: split the "

@@ -48,8 +48,7 @@ void online_verify::at_change(peer_volume& target, const state::volume_state& be
 // The next verify begins at the first block that was not compared; at the start if all were.
 void online_verify::interrupted(peer_volume& target) {
     std::uint64_t reached = target.run.position * block_sectors;
-    for (peer_request* each = target.own.peer_requests.front(); each != nullptr;
-         each = target.own.peer_requests.after(*each)) {
+    for (peer_request* each : target.own.peer_requests) {
         if (each->target == &target && each->what == peer_request::kind::verify_read) {
             reached = std::min(reached, each->sector);
         }
@@ -362,14 +361,12 @@ void online_verify::end(peer_volume& target) {
 }
 
 void online_verify::link_lost(peer_volume& target) {
-    for (peer_request* each = target.own.peer_requests.front(); each != nullptr;) {
-        peer_request* following = target.own.peer_requests.after(*each);
+    for (peer_request* each : target.own.peer_requests) {
         // Those whose read is under way end by themselves.
         if (each->target == &target && each->what == peer_request::kind::verify_read &&
             each->digest.size == 0) {
             peer_.requests.release(*each);
         }
-        each = following;
     }
 }
 

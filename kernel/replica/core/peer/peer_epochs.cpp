@@ -84,16 +84,11 @@ bool peer_epochs::hold_back(peer_request& write) {
 }
 
 bool peer_epochs::hold_write_over(const peer_request& read) const {
-    for (peer_epoch* each = epochs_.front(); each != nullptr && waiting_ > 0;
-         each = epochs_.after(*each)) {
-        for (peer_request* write = each->waiting.front(); write != nullptr;
-             write = each->waiting.after(*write)) {
-            if (write->target == read.target && write->overlaps(read)) {
-                return true;
-            }
-        }
-    }
-    return false;
+    return waiting_ > 0 && epochs_.any([&read](const peer_epoch& each) {
+        return each.waiting.any([&read](const peer_request& write) {
+            return write.target == read.target && overlap(write, read);
+        });
+    });
 }
 
 void peer_epochs::write_ended(peer_epoch& which) {
@@ -142,8 +137,8 @@ void peer_epochs::hurry() {
 }
 
 bool peer_epochs::flush_is_due(const peer_epoch& oldest) const {
-    const bool flushes = std::ranges::any_of(
-        context_.volumes, [](const auto& entry) { return entry.second->options.disk_flushes; });
+    const bool flushes =
+        any_volume(context_, [](const volume& each) { return each.options.disk_flushes; });
     return holding_ > 0 || oldest.failed || oldest.serial <= due_through_ || !flushes;
 }
 
@@ -242,7 +237,7 @@ void peer_epochs::flushed(volume_number number, int error) {
 }
 
 void peer_epochs::disk_lost() {
-    for (peer_epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
+    for (peer_epoch* each : epochs_) {
         each->lose_writes();
     }
     context_.defer([this] { advance(); });
@@ -271,7 +266,7 @@ void peer_epochs::disk_given_up(const local_disk& disk) {
 
 // The oldest write that no epoch holds back any more.
 peer_request* peer_epochs::next_waiting() {
-    for (peer_epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
+    for (peer_epoch* each : epochs_) {
         if (peer_request* write = each->waiting.pop_front()) {
             --waiting_;
             return write;

@@ -171,15 +171,10 @@ peer_request* peer_requests::find_asked(const peer_volume& target, std::uint64_t
 }
 
 bool peer_requests::waits_before(const volume& target, const peer_request& request) {
-    for (peer_request* each = target.peer_waiting_overlap.front(); each != nullptr;
-         each = target.peer_waiting_overlap.after(*each)) {
-        const bool writes = each->what == peer_request::kind::write ||
-                            each->what == peer_request::kind::resync_write;
-        if (writes && each->overlaps(request)) {
-            return true;
-        }
-    }
-    return false;
+    return target.peer_waiting_overlap.any([&request](const peer_request& each) {
+        return (each.is_write() || each.what == peer_request::kind::resync_write) &&
+               overlap(each, request);
+    });
 }
 
 } // namespace lockstep::replica

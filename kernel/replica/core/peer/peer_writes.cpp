@@ -109,10 +109,9 @@ void peer_writes::received(peer_request& write) {
 // of what was there before our disk failed this write in the middle.
 void peer_writes::spoil_comparisons(volume& target, const peer_request& write,
                                     peer_request::kind compared) {
-    for (peer_request* each = target.peer_requests.front(); each != nullptr;
-         each = target.peer_requests.after(*each)) {
+    for (peer_request* each : target.peer_requests) {
         if (each->what == compared) {
-            each->failed |= each->overlaps(write);
+            each->failed |= overlap(*each, write);
         }
     }
 }
@@ -378,13 +377,9 @@ void peer_writes::left_epoch(peer_request& write) {
 // --- until the disk has what has come ---
 
 bool peer_writes::writes_until(const volume& target, std::uint64_t arrival) {
-    for (peer_request* each = target.peer_requests.front();
-         each != nullptr && each->arrival <= arrival; each = target.peer_requests.after(*each)) {
-        if (each->what == peer_request::kind::write) {
-            return true;
-        }
-    }
-    return false;
+    const peer_request* const oldest =
+        *std::ranges::find_if(target.peer_requests, &peer_request::is_write);
+    return oldest != nullptr && oldest->arrival <= arrival;
 }
 
 void peer_writes::wait_until(volume& target, std::uint64_t arrival, std::function<void()> then) {

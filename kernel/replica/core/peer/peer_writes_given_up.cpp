@@ -9,8 +9,7 @@ namespace lockstep::replica {
 namespace data_flag = wire::data_flag;
 
 void peer_writes::disk_given_up(volume& target) {
-    for (peer_request* each = target.peer_requests.front(); each != nullptr;
-         each = target.peer_requests.after(*each)) {
+    for (peer_request* each : target.peer_requests) {
         each->extent_held = false;
     }
     intrusive_list<peer_request, in_waiting> waiting;
@@ -26,16 +25,11 @@ void peer_writes::disk_given_up(volume& target) {
 
 // What the device has is answered as failed now; release() leaves it to the device.
 void peer_writes::give_up_disk(volume& target) {
-    const auto with_device = [&]() -> peer_request* {
-        for (peer_request* each = target.peer_requests.front(); each != nullptr;
-             each = target.peer_requests.after(*each)) {
-            if (each->disk.under_way()) {
-                return each;
-            }
-        }
-        return nullptr;
+    const auto with_device = [&target] {
+        return std::ranges::find_if(
+            target.peer_requests, [](const peer_request* each) { return each->disk.under_way(); });
     };
-    while (peer_request* each = with_device()) {
+    while (peer_request* each = *with_device()) {
         each->disk.finished(each->disk, EIO);
     }
     for (peer* each : target.context.peers) {

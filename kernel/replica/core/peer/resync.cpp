@@ -167,12 +167,10 @@ void resync_runner::cancel(peer_volume& target) {
     target.run.finishing = false;
     target.run.helper_running = false;
     target.resync_timer.cancel();
-    for (peer_request* each = target.own.peer_requests.front(); each != nullptr;) {
-        peer_request* following = target.own.peer_requests.after(*each);
+    for (peer_request* each : target.own.peer_requests) {
         if (each->target == &target && each->what == peer_request::kind::resync_request) {
             peer_.requests.release(*each);
         }
-        each = following;
     }
     intrusive_list<peer_request, in_waiting> throttled;
     throttled.append(target.reads_throttled);

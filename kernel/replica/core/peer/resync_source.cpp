@@ -94,8 +94,7 @@ bool resync_runner::cancel_if_locked_out(peer_request& request) {
     if (!peer_.link.rules.peer_locks_areas || !is_for_peer || !peer_.requests.current(request)) {
         return false;
     }
-    const auto& under_way = request.target->own.application_requests;
-    for (app_request* each = under_way.front(); each != nullptr; each = under_way.after(*each)) {
+    for (app_request* each : request.target->own.application_requests) {
         const bool is_open =
             each->is_write() && (!each->completed || each->at[peer_.id].of != nullptr);
         if (is_open && each->sector / area_sectors == request.sector / area_sectors) {

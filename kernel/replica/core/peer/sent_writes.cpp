@@ -46,15 +46,9 @@ std::uint32_t data_flags(const app_request& write, const peer& to) {
 
 // If that one were sent again the peer would lack this one for a moment, which may be our last.
 bool writes_over_kept(const app_request& write) {
-    const auto& requests = write.target->application_requests;
-    for (app_request* each = write.target->writes_kept > 0 ? requests.front() : nullptr;
-         each != nullptr; each = requests.after(*each)) {
-        if (each->kept && each->sector < write.sector + write.sectors() &&
-            write.sector < each->sector + each->sectors()) {
-            return true;
-        }
-    }
-    return false;
+    return write.target->writes_kept > 0 &&
+           write.target->application_requests.any(
+               [&write](const app_request& each) { return each.kept && overlap(each, write); });
 }
 
 } // namespace

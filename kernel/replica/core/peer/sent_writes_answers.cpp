@@ -58,11 +58,8 @@ void sent_writes::clear_if_settled(app_request& write) {
 }
 
 bool sent_writes::is_settling(const volume& target) const {
-    app_request* write = target.application_requests.front();
-    while (write != nullptr && !write->at[peer_.id].settles_block) {
-        write = target.application_requests.after(*write);
-    }
-    return write != nullptr;
+    return target.application_requests.any(
+        [this](const app_request& write) { return write.at[peer_.id].settles_block; });
 }
 
 void sent_writes::acknowledged(volume& target, command code, const wire::block_ack& ack) {

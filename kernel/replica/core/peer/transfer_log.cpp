@@ -203,7 +203,7 @@ void transfer_log::end_waits(epoch& which) {
 }
 
 void transfer_log::link_lost() {
-    for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
+    for (epoch* each : epochs_) {
         end_waits(*each);
     }
 }
@@ -214,12 +214,11 @@ bool transfer_log::has_unflushed_writes(const volume& target) const {
     if (peer_.net.protocol == options::protocol::a && !target.has_disk(disk::up_to_date)) {
         return false;
     }
-    for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
+    for (epoch* each : epochs_) {
         if (each->covers_earlier) {
             return true;
         }
-        for (app_request* write = each->requests.front(); write != nullptr;
-             write = each->requests.after(*write)) {
+        for (app_request* write : each->requests) {
             if (write->target == &target && write->completed && !write->kept) {
                 return true;
             }
@@ -287,25 +286,21 @@ void transfer_log::give_up_peer() {
 
 void transfer_log::give_up_peer_of(volume& target) {
     for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
-        for (app_request* write = each->requests.front(); write != nullptr;) {
-            app_request* following = each->requests.after(*write);
+        for (app_request* write : each->requests) {
             if (write->target == &target) {
                 peer_.sent.peer_will_not_answer(*write);
             }
-            write = following;
         }
     }
 }
 
 void transfer_log::leave_to_resync(volume& target) {
     const auto take_out = [&target](auto& list, auto lost) {
-        for (app_request* each = list.front(); each != nullptr;) {
-            app_request* following = list.after(*each);
+        for (app_request* each : list) {
             if (each->target == &target) {
                 list.remove(*each);
                 lost(*each);
             }
-            each = following;
         }
     };
     for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
@@ -320,9 +315,8 @@ void transfer_log::leave_to_resync(volume& target) {
 }
 
 void transfer_log::mark_what_peer_lacks() {
-    for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
-        for (app_request* write = each->requests.front(); write != nullptr;
-             write = each->requests.after(*write)) {
+    for (epoch* each : epochs_) {
+        for (app_request* write : each->requests) {
             peer_.sent.mark_if_peer_lacks(*write);
         }
     }
@@ -331,8 +325,7 @@ void transfer_log::mark_what_peer_lacks() {
 bool transfer_log::owes_peer(const volume& target) const {
     for (epoch* each = epochs_.front(); each != nullptr && each->link_serial != peer_.link.serial;
          each = epochs_.after(*each)) {
-        for (app_request* write = each->requests.front(); write != nullptr;
-             write = each->requests.after(*write)) {
+        for (app_request* write : each->requests) {
             if (write->target == &target && write->kept) {
                 return true;
             }
@@ -422,15 +415,13 @@ void transfer_log::send_empty_writes(request_list& received) {
         send_due_barriers(open);
         ++open.writes;
         open.covers_earlier = true;
-        for (app_request* write = received.front(); write != nullptr;) {
-            app_request* following = received.after(*write);
+        for (app_request* write : received) {
             if (write->target == each.get()) {
                 received.remove(*write);
                 write->at[peer_.id].of = &open;
                 write->at[peer_.id].sent_at = context_.now();
                 open.requests.push_back(*write);
             }
-            write = following;
         }
         wire::data_header head;
         head.sequence = ++peer_.of(*each).sequence;
@@ -446,10 +437,9 @@ bool transfer_log::drained() const {
 }
 
 instant transfer_log::oldest_sent() const {
-    for (epoch* each = epochs_.front(); each != nullptr; each = epochs_.after(*each)) {
+    for (epoch* each : epochs_) {
         bool has_acknowledged = false;
-        for (app_request* write = each->requests.front(); write != nullptr;
-             write = each->requests.after(*write)) {
+        for (app_request* write : each->requests) {
             if (write->at[peer_.id].net == net_part::sent) {
                 return write->at[peer_.id].sent_at;
             }

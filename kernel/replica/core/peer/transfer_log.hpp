@@ -34,6 +34,8 @@ public:
     void use_for(peer_id id) { id_ = id; }
 
     bool empty() const { return halves_.empty(); }
+    auto begin() const { return list_iterator<request_list, app_request>(*this); }
+    std::default_sentinel_t end() const { return {}; }
     app_request* front() const { return request_of(halves_.front()); }
     app_request* after(app_request& item) const { return request_of(halves_.after(item.at[id_])); }
     app_request* pop_front() { return request_of(halves_.pop_front()); }

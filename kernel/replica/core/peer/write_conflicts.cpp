@@ -111,19 +111,14 @@ void write_conflicts::begin_behind(app_request& write) {
 }
 
 bool write_conflicts::differs_by_postponed(const peer_request& block) const {
-    const auto& requests = block.target->own.application_requests;
-    app_request* each = peer_.net.allow_two_primaries ? requests.front() : nullptr;
-    while (each != nullptr &&
-           !(each->on_disk_only && each->sector < block.sector + block.sectors() &&
-             block.sector < each->sector + each->sectors())) {
-        each = requests.after(*each);
-    }
-    return each != nullptr;
+    return peer_.net.allow_two_primaries &&
+           block.target->own.application_requests.any([&block](const app_request& each) {
+               return each.on_disk_only && overlap(each, block);
+           });
 }
 
 void write_conflicts::give_up_postponed(volume& target) {
-    for (app_request* each = target.application_requests.front(); each != nullptr;
-         each = target.application_requests.after(*each)) {
+    for (app_request* each : target.application_requests) {
         if (each->on_disk_only && target.has_disk()) {
             target.disk->bits.set(each->sector, each->sectors());
         }

@@ -20,10 +20,9 @@ static bool needs_mark(const open_write& write, const peer_volume& peer_device) 
 
 template <class Use>
 void open_write_list::each_write(const volume& device, Use use) const {
-    for (open_write* each = writes_.front(); each != nullptr;) {
-        open_write& present = *std::exchange(each, writes_.after(*each));
-        if (present.device == &device) {
-            use(present);
+    for (open_write* each : writes_) {
+        if (each->device == &device) {
+            use(*each);
         }
     }
 }

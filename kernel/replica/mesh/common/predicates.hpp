@@ -216,12 +216,6 @@ bool any_node_report(const machinery& resource, Holds holds) {
     });
 }
 
-template <class Holds>
-bool any_volume(const machinery& resource, Holds holds) {
-    return std::ranges::any_of(resource.volumes,
-                               [&](const auto& entry) { return holds(*entry.second); });
-}
-
 inline bool reports_disk(const report& received) {
     return has_disk(received);
 }

@@ -193,19 +193,8 @@ void take_over_from_pair(volume& device) {
 }
 
 bool is_written_to(const volume& device) {
-    for (peer_request* each = device.peer_requests.front(); each != nullptr;
-         each = device.peer_requests.after(*each)) {
-        if (each->what == peer_request::kind::write) {
-            return true;
-        }
-    }
-    for (app_request* each = device.application_requests.front(); each != nullptr;
-         each = device.application_requests.after(*each)) {
-        if (each->is_write() && each->local == local_part::pending) {
-            return true;
-        }
-    }
-    return false;
+    return device.peer_requests.any(std::mem_fn(&peer_request::is_write)) ||
+           device.application_requests.any(is_written_locally);
 }
 
 static void update_peer_records(const volume& device, format::superblock_v09& stored) {

@@ -27,7 +27,7 @@ public:
     // The writes of the volume that have had no PEER_ACK.
     template <class Use>
     void each_write(const volume& device, Use use) const {
-        for (app_request* each = writes_.front(); each != nullptr; each = writes_.after(*each)) {
+        for (app_request* each : writes_) {
             if (each->target == &device) {
                 use(*each);
             }

@@ -50,9 +50,8 @@ bool substitute_received(peer_volume& source, command code, const wire::data_hea
 }
 
 void spoil_substitute_reads(const peer_request& write) {
-    const auto& requests = write.target->own.peer_requests;
-    for (peer_request* each = requests.front(); each != nullptr; each = requests.after(*each)) {
-        each->failed |= each->what != peer_request::kind::write && each->overlaps(write) &&
+    for (peer_request* each : write.target->own.peer_requests) {
+        each->failed |= each->what != peer_request::kind::write && overlap(*each, write) &&
                         each->block_id == block_id_of_read;
     }
 }

@@ -13,7 +13,6 @@
 namespace lockstep::replica::drbd9 {
 
 using mesh::any_neighbour;
-using mesh::any_volume;
 using mesh::bit_of;
 using mesh::disk_of;
 using mesh::each_neighbour;

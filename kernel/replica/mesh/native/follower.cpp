@@ -86,9 +86,8 @@ void write_received(peer_request& write) {
     }
     // A source other than the leader may have answered a request before it had this write.
     if (device.state.disk == disk::inconsistent && !is_target(*write.target)) {
-        for (peer_request* each = device.peer_requests.front(); each != nullptr;
-             each = device.peer_requests.after(*each)) {
-            each->failed |= each->what != peer_request::kind::write && each->overlaps(write);
+        for (peer_request* each : device.peer_requests) {
+            each->failed |= each->what != peer_request::kind::write && overlap(*each, write);
         }
     }
 }

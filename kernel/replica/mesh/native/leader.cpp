@@ -151,8 +151,7 @@ void find_data(volume& device, leader_volume& led, wire::roster& next) {
 // No disk is left that has the requests under way. They begin again if a disk is found.
 void dissolve(volume& device, wire::roster& next) {
     next.recipients = next.witnesses = 0;
-    for (app_request* each = device.application_requests.front(); each != nullptr;
-         each = device.application_requests.after(*each)) {
+    for (app_request* each : device.application_requests) {
         each->is_void = each->started;
     }
     device.check_gate = true;
