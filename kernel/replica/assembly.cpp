@@ -90,7 +90,7 @@ outcome assembly::become_mesh() {
         return verdict;
     }
     if (peer_of(all).link.up) {
-        peer_of(all).drop_link(connection::network_failure, "the pair becomes a mesh");
+        peer_of(all).reconnect("the pair becomes a mesh");
         all.run_deferred();
     }
     mesh_ = std::make_unique<mesh::plane>(all);

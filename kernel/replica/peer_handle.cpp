@@ -149,8 +149,7 @@ void peer_handle::pause_sync(volume_number number, on_outcome done) {
             done(refused(134, "Sync-pause flag is already set", "resume-sync clears it"));
             return;
         }
-        done(outcome_of(peer_.all.plane->states.change(
-            peer_.of(target), state_change{}.with_paused_user(true), state::change_kind::soft)));
+        done(outcome_of(request_state(peer_.of(target), state_change{}.with_paused_user(true))));
     });
 }
 
@@ -169,8 +168,7 @@ void peer_handle::resume_sync(volume_number number, on_outcome done) {
                                        : "nothing is paused"));
             return;
         }
-        done(outcome_of(peer_.all.plane->states.change(
-            peer_.of(target), state_change{}.with_paused_user(false), state::change_kind::soft)));
+        done(outcome_of(request_state(peer_.of(target), state_change{}.with_paused_user(false))));
     });
 }
 

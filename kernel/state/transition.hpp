@@ -117,6 +117,11 @@ struct state_change {
     state_change with_paused_user(bool wanted) const;
 };
 
+// The change of only the role, the connection or the disk.
+state_change change_to(auto wanted) {
+    return state_change{}.with(wanted);
+}
+
 volume_state apply(const volume_state& now, const state_change& wanted);
 
 // DRBD 9 has one more state of disks, Detaching (2), so that its numbers are higher by one from

@@ -7,12 +7,11 @@
 namespace lockstep::replica {
 
 outcome refused(int code, std::string text, std::string remedy) {
-    outcome out;
-    out.ok = false;
-    out.code = code;
-    out.text = std::move(text);
-    out.remedy = std::move(remedy);
-    return out;
+    return {false, false, code, std::move(text), std::move(remedy), {}};
+}
+
+outcome refused(const error& why) {
+    return refused(why.code, why.what, why.remedy);
 }
 
 outcome no_such_volume() {

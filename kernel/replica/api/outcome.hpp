@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "kernel/base/error.hpp"
 #include "kernel/state/transition.hpp"
 
 namespace lockstep::replica {
@@ -22,10 +23,16 @@ struct outcome {
 };
 // A refusal with DRBD's code, its sentence and the way out.
 outcome refused(int code, std::string text, std::string remedy);
+outcome refused(const error& why);
 outcome no_such_volume();
 outcome no_disk();
 
 using on_outcome = std::function<void(outcome)>;
 outcome outcome_of(state::verdict result);
+
+// For a verdict or a size_error.
+error error_of(auto code) {
+    return {std::string(text(code)), {}, std::string(remedy(code)), static_cast<int>(code)};
+}
 
 } // namespace lockstep::replica

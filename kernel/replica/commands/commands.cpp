@@ -268,9 +268,7 @@ void resource::change_activity_log(volume_number number, const options::disk_opt
         all.moves.renew_log(target, options,
                             [&all, number = target.number, done](const result<>& renewed) {
                                 all.moves.end(*all.find(number));
-                                done(renewed ? outcome{}
-                                             : refused(renewed.error().code, renewed.error().what,
-                                                       renewed.error().remedy));
+                                done(renewed ? outcome{} : refused(renewed.error()));
                             });
     });
 }

@@ -145,7 +145,7 @@ outcome peer_handle::change_volume_options(volume_number number, const options::
             mesh::release_bitmap(there->own, peer_.node_ids->peer);
         } else if (const auto assigned = mesh::assign_bitmap(*there); !assigned) {
             there->is_client = true;
-            return refused(assigned.error().code, assigned.error().what, assigned.error().remedy);
+            return refused(assigned.error());
         }
     }
     there->has_no_vote = is_client && !breaks_ties;

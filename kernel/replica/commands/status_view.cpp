@@ -13,18 +13,10 @@ char write_ordering_of(const volume& target) {
     return target.options.disk_flushes ? 'f' : 'd';
 }
 
-bool has_progress(state::connection value) {
-    using state::connection;
-    return value == connection::sync_source || value == connection::sync_target ||
-           value == connection::paused_sync_s || value == connection::paused_sync_t ||
-           is_verify(value);
-}
-
 progress_status progress_of(const peer_volume& there) {
-    using state::connection;
     progress_status out;
     const auto now = there.state.connection;
-    if (!has_progress(now) || there.own.disk == nullptr) {
+    if (!is_running(now) || there.own.disk == nullptr) {
         return out;
     }
     const bool verify = is_verify(now);

@@ -169,8 +169,8 @@ struct state_rules {
     virtual state::verdict change(peer_volume& there, const state::state_change& wanted,
                                   state::change_kind kind) const = 0;
     // The role or the suspension, which all volumes share.
-    virtual state::verdict change_all(machinery& all, const state::state_change& wanted,
-                                      state::change_kind kind) const = 0;
+    virtual state::verdict change(resource_context& all, const state::state_change& wanted,
+                                  state::change_kind kind) const = 0;
     // Options, volumes or marks have changed.
     virtual void reconsider(machinery&) const {}
 };

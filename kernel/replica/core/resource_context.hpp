@@ -125,4 +125,22 @@ bool peer::any_volume(Holds holds) const {
     return replica::any_volume(context, [&](const volume& each) { return holds(of(each)); });
 }
 
+inline const resource_context& context_of(const resource_context& resource) {
+    return resource;
+}
+inline resource_context& context_of(const volume& target) {
+    return target.context;
+}
+inline resource_context& context_of(const peer_volume& there) {
+    return there.own.context;
+}
+
+// These change the resource, a volume or a peer volume. A fact is forced, and a wish is requested.
+verdict force_state(auto& part, const state_change& wanted) {
+    return context_of(part).plane->states.change(part, wanted, state::change_kind::hard);
+}
+verdict request_state(auto& part, const state_change& wanted) {
+    return context_of(part).plane->states.change(part, wanted, state::change_kind::soft);
+}
+
 } // namespace lockstep::replica

@@ -17,9 +17,8 @@ constexpr instant poll_time = nanoseconds_per_second / 2;
 bool is_busy(const volume& one) {
     return std::ranges::any_of(one.at, [](const peer_volume* each) {
         const state::peer_part& now = each->state;
-        const bool syncs = now.connection >= connection::sync_source &&
-                           now.connection <= connection::paused_sync_t;
-        return syncs || now.sync_paused_after || now.sync_paused_peer || now.sync_paused_user;
+        return is_running(now.connection) || now.sync_paused_after || now.sync_paused_peer ||
+               now.sync_paused_user;
     });
 }
 
@@ -83,8 +82,7 @@ void resync_order::look() {
             const bool wait = !may_sync(*each);
             for (peer_volume* there : each->at) {
                 if (wait != there->state.sync_paused_after) {
-                    all_.plane->states.change(*there, state_change{}.with_paused_after(wait),
-                                              state::change_kind::hard);
+                    force_state(*there, state_change{}.with_paused_after(wait));
                     moved = true;
                 }
             }

@@ -41,8 +41,8 @@ suspension::suspension(machinery& all)
     : all_(all), deadline_(all.clock, [this] { answer(not_drained(all_)); }) {}
 
 void suspension::suspend(on_outcome done) {
-    const outcome changed = outcome_of(all_.plane->states.change_all(
-        all_, state_change{}.with_suspended_user(true), state::change_kind::soft));
+    const outcome changed =
+        outcome_of(request_state(all_, state_change{}.with_suspended_user(true)));
     if (!changed.ok || (!waits_for_local_disk(all_) && !waits_for_peer(all_))) {
         done(changed);
         return;

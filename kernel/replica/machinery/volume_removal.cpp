@@ -36,7 +36,7 @@ outcome may_leave(const machinery& all, const volume& target) {
 outcome volume_removal::allowed(volume_number number) const {
     const volume* target = all_.find(number);
     if (target == nullptr) {
-        return refused(127, "Device minor not allocated", "create it first: drbdsetup new-minor");
+        return no_such_volume();
     }
     if (target->removing) {
         return still_configured("it is being removed already");

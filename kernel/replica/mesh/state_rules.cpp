@@ -17,10 +17,10 @@ struct mesh_states final : state_rules {
         return verdict::success;
     }
 
-    verdict change_all(machinery& resource, const state_change& wanted,
-                       state::change_kind) const override {
+    verdict change(resource_context& resource, const state_change& wanted,
+                   state::change_kind) const override {
         const state::volume_state next = state::apply({resource.common, {}}, wanted);
-        set_suspension(resource, static_cast<const state::own_part&>(next));
+        set_suspension(node_of(resource).resource, static_cast<const state::own_part&>(next));
         return verdict::success;
     }
 

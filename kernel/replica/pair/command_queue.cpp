@@ -17,12 +17,12 @@ namespace {
 constexpr unsigned tries_max = 20;
 
 bool names_connection(const state_change& wanted) {
-    const auto field = state_change{}.with(connection::standalone).mask;
+    const auto field = change_to(connection::standalone).mask;
     return (wanted.mask & field) != 0;
 }
 
 bool names_role(const state_change& wanted) {
-    const auto fields = state_change{}.with(role::primary).with_peer(role::primary).mask;
+    const auto fields = change_to(role::primary).with_peer(role::primary).mask;
     return (wanted.mask & fields) != 0;
 }
 
@@ -63,13 +63,13 @@ bool peer_gives_up_last_disk(const state::volume_state& now, const state_change&
 }
 
 bool starts_full_sync(const state_change& wanted) {
-    return wanted == state_change{}.with(connection::starting_sync_s) ||
-           wanted == state_change{}.with(connection::starting_sync_t);
+    return wanted == change_to(connection::starting_sync_s) ||
+           wanted == change_to(connection::starting_sync_t);
 }
 
 // A volume leaves the connection: it is taken out of the resource.
 bool is_removal(const state_change& wanted) {
-    return wanted == state_change{}.with(connection::wf_report_params);
+    return wanted == change_to(connection::wf_report_params);
 }
 
 verdict verdict_of(vote given) {
@@ -234,12 +234,10 @@ bool command_queue::disturbs_resize(const volume* target, const state_change& wa
 
 verdict command_queue::apply(const job& current) {
     if (current.whole_resource) {
-        return pair_of(all_).states.change_all(current.wanted, state::change_kind::soft);
+        return request_state(all_, current.wanted);
     }
     volume* target = all_.find(current.number);
-    return target == nullptr
-               ? verdict::unknown_error
-               : pair_of(all_).states.change(*target, current.wanted, state::change_kind::soft);
+    return target == nullptr ? verdict::unknown_error : request_state(*target, current.wanted);
 }
 
 bool command_queue::leaves_peer(const job& current) const {
@@ -308,8 +306,7 @@ bool command_queue::asks_to_detach(const volume& target) const {
 
 void command_queue::reply_received(std::int32_t code) {
     if (!active_ || !jobs_.front().sent) {
-        pair_of(all_).states.drop_link(connection::protocol_error,
-                                       "the peer sent an unexpected state change reply");
+        peer_of(all_).protocol_error("the peer sent an unexpected state change reply");
         return;
     }
     job& current = jobs_.front();
@@ -341,16 +338,14 @@ void command_queue::reply_received(std::int32_t code) {
     const verdict own = apply(current);
     if (own < verdict::success && leaves_peer(current)) {
         // The peer waits for the end of this connection: they meet anew.
-        pair_of(all_).states.drop_link(connection::network_failure,
-                                       "the agreed disconnect is no longer possible");
+        peer_of(all_).reconnect("the agreed disconnect is no longer possible");
     } else if (own == verdict::no_up_to_date_disk && starts_full_sync(current.wanted)) {
-        pair_of(all_).states.drop_link(
-            connection::network_failure,
+        peer_of(all_).reconnect(
             "the peer has agreed to a full sync, whose source has had an error since");
     } else if (peer_of(all_).is_numbered() && leaves_peer(current)) {
         current.is_committed = true;
         pair_of(all_).commits.await_close(
-            [this] { pair_of(all_).states.disconnect_at_once({}, parting::by_command); });
+            [this] { peer_of(all_).disconnect_at_once({}, parting::by_command); });
         return;
     }
     finish(own);
@@ -453,9 +448,7 @@ void command_queue::request_received(volume& target, const wire::state_request& 
     const auto after = state::apply(at_peer(target).whole_state(), *wanted);
     const bool leaves = after.connection < connection::connected && names_connection(*wanted);
     const bool after_demotion = overtakes_demotion(all_, *wanted);
-    const verdict result =
-        leaves ? pair_of(all_).states.change_all(*wanted, state::change_kind::soft)
-               : pair_of(all_).states.change(target, *wanted, state::change_kind::soft);
+    const verdict result = leaves ? request_state(all_, *wanted) : request_state(target, *wanted);
     answer_when_stored(target.number, false, result, after_demotion);
     if (target.disk != nullptr) {
         target.disk->store_superblock([](bool) {});
@@ -472,7 +465,7 @@ bool command_queue::peer_removes(const volume& target, const state_change& wante
 // It was asked before the peer heard that the volume is gone. A disk there is no business of ours
 // any more.
 void command_queue::request_for_missing(volume_number number, const wire::state_request& request) {
-    const auto disks = state_change{}.with(disk::up_to_date).mask;
+    const auto disks = change_to(disk::up_to_date).mask;
     answer(number, false,
            (request.mask & ~disks) == 0 ? verdict::success : verdict::need_connection);
 }
@@ -512,8 +505,7 @@ verdict command_queue::grant_role(const state_change& wanted) {
             meant = each.get();
         }
     }
-    return meant != nullptr ? pair_of(all_).states.change(*meant, wanted, state::change_kind::soft)
-                            : pair_of(all_).states.change_all(wanted, state::change_kind::soft);
+    return meant != nullptr ? request_state(*meant, wanted) : request_state(all_, wanted);
 }
 
 void command_queue::connection_request_received(const wire::state_request& request) {
@@ -528,7 +520,7 @@ void command_queue::connection_request_received(const wire::state_request& reque
         answer(0, true, verdict::not_supported);
         return;
     }
-    verdict result = pair_of(all_).states.change_all(*wanted, state::change_kind::soft);
+    verdict result = request_state(all_, *wanted);
     if (all_.volumes.empty() && result >= verdict::success) {
         peer_of(all_).common.connection = connection::tear_down;
         result = verdict::success;

@@ -52,8 +52,7 @@ struct pair_commands final : command_rules {
             !peer_of(all).all_volumes_met()) {
             // The peer, which lets us wait, goes by the generations that it has been told, and
             // would not hear of one that is made now.
-            pair_of(all).states.drop_link(connection::network_failure,
-                                          "resume-io does not wait for the end of the handshake");
+            peer_of(all).reconnect("resume-io does not wait for the end of the handshake");
         }
         pair_of(all).generations.make_due();
         if (peer_of(all).is_connected()) {
@@ -63,11 +62,10 @@ struct pair_commands final : command_rules {
         }
         const bool without_data = all.common.suspended_no_data;
         pair_of(all).fencing.overruled();
-        const auto result = pair_of(all).states.change_all(state_change{}
-                                                               .with_suspended_user(false)
-                                                               .with_suspended_no_data(false)
-                                                               .with_suspended_fencing(false),
-                                                           state::change_kind::hard);
+        const auto result = force_state(all, state_change{}
+                                                 .with_suspended_user(false)
+                                                 .with_suspended_no_data(false)
+                                                 .with_suspended_fencing(false));
         if (without_data) {
             give_up_waiting(all);
         }
@@ -91,8 +89,7 @@ struct pair_commands final : command_rules {
         if (target.state.disk == disk::negotiating) {
             outdate_negotiating(target, done);
         } else {
-            pair_of(*target.owner)
-                .commands.change_volume(target, state_change{}.with(disk::outdated), done);
+            pair_of(*target.owner).commands.change_volume(target, change_to(disk::outdated), done);
         }
     }
 
@@ -101,8 +98,7 @@ struct pair_commands final : command_rules {
         machinery& all = *target.owner;
         if (!at_peer(target).connected()) {
             // Without a peer it is a mark for later: everything is out of sync.
-            const auto result = pair_of(all).states.change(
-                target, state_change{}.with(disk::inconsistent), state::change_kind::soft);
+            const auto result = request_state(target, change_to(disk::inconsistent));
             if (result >= verdict::success && target.disk != nullptr && reset_bitmap) {
                 target.disk->bits.set_all();
                 target.disk->bits.mark_all_dirty();
@@ -115,8 +111,7 @@ struct pair_commands final : command_rules {
             done(scrub::overwrite_own_marked_blocks(at_peer(target)));
             return;
         }
-        pair_of(all).commands.change_volume(target,
-                                            state_change{}.with(connection::starting_sync_t), done);
+        pair_of(all).commands.change_volume(target, change_to(connection::starting_sync_t), done);
     }
 
     void invalidate_remote(peer_volume& there, bool reset_bitmap,
@@ -146,8 +141,7 @@ struct pair_commands final : command_rules {
             done({});
             return;
         }
-        pair_of(all).commands.change_volume(target,
-                                            state_change{}.with(connection::starting_sync_s), done);
+        pair_of(all).commands.change_volume(target, change_to(connection::starting_sync_s), done);
     }
 
     void new_current_uuid(volume& target, bool clear_bitmap,
@@ -176,9 +170,7 @@ struct pair_commands final : command_rules {
                 notes(at_peer(target)).uuids->current = own.super.uuids.current;
                 notes(at_peer(target)).uuids->bitmap = 0;
             }
-            pair_of(all).states.change(
-                target, state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
-                state::change_kind::hard);
+            force_state(target, change_to(disk::up_to_date).with_peer(disk::up_to_date));
         }
         own.store_superblock([done](bool stored) {
             done(stored ? outcome{} : refused(118, "IO error on the meta data", "look at the log"));
@@ -204,7 +196,7 @@ struct pair_commands final : command_rules {
             return;
         }
         pair_of(*target.owner)
-            .commands.change_volume(target, state_change{}.with(connection::wf_report_params),
+            .commands.change_volume(target, change_to(connection::wf_report_params),
                                     [then](const outcome&) { then(); });
     }
 

@@ -45,8 +45,7 @@ void connect_commit::begin() {
     }
     await(step::awaits_states, 2 * peer_.handshake.patience());
     pair_of(all_).handshake.enter_parameters([this] {
-        const auto wanted =
-            state_change{}.with(connection::wf_report_params).with(all_.common.role);
+        const auto wanted = change_to(connection::wf_report_params).with(all_.common.role);
         pair_of(all_).commits.prepare(wire::whole_resource, wanted,
                                       [this](vote given, const wire::twopc_reply& reply) {
                                           vote_of_peer_ = given;
@@ -205,7 +204,7 @@ void connect_commit::give_up(vote how) {
         return;
     }
     if (how == vote::retry) {
-        peer_.drop_link(connection::network_failure, "the connection was not committed; retrying");
+        peer_.reconnect("the connection was not committed; retrying");
     } else if (roles_conflict()) {
         peer_.disconnect_at_once("both nodes are Primary. Demote one: drbdadm secondary; then "
                                  "on both: drbdadm connect.");

@@ -97,8 +97,7 @@ std::uint64_t size_to_keep(const volume& target) {
 struct pair_disks final : disk_rules {
     outcome may_attach(const volume& target) const override {
         if (at_peer(target).connected() && is_never_compared(*target.owner)) {
-            const error why = never_compared();
-            return refused(why.code, why.what, why.remedy);
+            return refused(never_compared());
         }
         if (notes(at_peer(target)).owes_comparison) {
             marker("attach-before-last-answer");
@@ -196,7 +195,7 @@ struct pair_disks final : disk_rules {
                 wanted = wanted.with_peer(judged.peer_disk);
             }
         }
-        const verdict result = pair_of(all).states.change(target, wanted, state::change_kind::hard);
+        const verdict result = force_state(target, wanted);
         if (result >= verdict::success) {
             pair_of(all).continuity.disk_attached();
         }
@@ -230,8 +229,7 @@ struct pair_disks final : disk_rules {
             // Which of the writes before a failed flush are lost nobody knows.
             notes(target).errors_noted = what != disk_management::failed_operation::flush &&
                                          target.state.disk == disk::up_to_date;
-            pair_of(all).states.change(target, state_change{}.with(disk::inconsistent),
-                                       state::change_kind::hard);
+            force_state(target, change_to(disk::inconsistent));
             if (target.state.disk == disk::inconsistent) {
                 pair_of(all).generations.store(target, [](bool) {});
             }
@@ -251,8 +249,7 @@ struct pair_disks final : disk_rules {
         lean_on_peer(target, [&all, number = target.number, judged] {
             volume* const found = all.find(number);
             if (found != nullptr && found->disk != nullptr) {
-                pair_of(all).commands.change_volume(*found, state_change{}.with(disk::failed),
-                                                    judged);
+                pair_of(all).commands.change_volume(*found, change_to(disk::failed), judged);
             } else {
                 judged({}); // it has failed meanwhile
             }

@@ -139,8 +139,7 @@ void fencing::not_even_consistent() {
         return;
     }
     unanswered_ = true;
-    pair_of(all_).states.change_all(state_change{}.with_suspended_fencing(false),
-                                    state::change_kind::hard);
+    force_state(all_, state_change{}.with_suspended_fencing(false));
     if (!all_.common.suspended()) {
         peer_of(all_).transfers.give_up_peer();
         all_.writes.thawed();
@@ -300,8 +299,7 @@ void fencing::fail_frozen_requests() {
 
 void fencing::end_superseded() {
     if (std::exchange(superseded_, false)) {
-        pair_of(all_).states.change_all(state_change{}.with_suspended_fencing(false),
-                                        state::change_kind::hard);
+        force_state(all_, state_change{}.with_suspended_fencing(false));
     }
 }
 
@@ -324,8 +322,7 @@ void fencing::disk_lost(subject about, std::string_view reason) {
         of(about) = standing::open;
         // The loss has frozen it, but the end of a handshake just before it thaws only now.
         if (all_.common.role == role::primary && peer_of(all_).link.up) {
-            pair_of(all_).states.change_all(state_change{}.with_suspended_fencing(true),
-                                            state::change_kind::hard);
+            force_state(all_, state_change{}.with_suspended_fencing(true));
         }
         pose(about, reason, {});
     }
@@ -339,8 +336,7 @@ void fencing::peer_is_newer() {
     }
     supersede();
     change_condition(subject::peer);
-    pair_of(all_).states.change_all(state_change{}.with_suspended_fencing(true),
-                                    state::change_kind::hard);
+    force_state(all_, state_change{}.with_suspended_fencing(true));
     all_.log(log_level::error, "the peer has newer data: I/O stays frozen until this node is "
                                "demoted, and is lost then");
 }
@@ -374,8 +370,7 @@ void fencing::thaw_if_settled() {
     }
     pair_of(all_).generations.make_due();
     pair_of(all_).send_again(); // not yet done if there was no data when they connected
-    pair_of(all_).states.change_all(state_change{}.with_suspended_fencing(false),
-                                    state::change_kind::hard);
+    force_state(all_, state_change{}.with_suspended_fencing(false));
     all_.writes.thawed();
 }
 
@@ -455,11 +450,10 @@ void fencing::take_peer_answer(int exit_code) {
 }
 
 void fencing::take_peer_for(disk what) {
-    const auto verdict =
-        pair_of(all_).states.change_all(state_change{}.with_peer(what), state::change_kind::soft);
-    if (verdict < verdict::success) {
+    const auto judged = request_state(all_, state_change{}.with_peer(what));
+    if (judged < verdict::success) {
         all_.log(log_level::error, fmt::format("cannot mark the peer as {}: {}", state::name(what),
-                                               state::text(verdict)));
+                                               state::text(judged)));
     }
 }
 
@@ -469,13 +463,12 @@ void fencing::outdate_self() {
         if (each->state.disk <= disk::outdated) {
             continue;
         }
-        const auto verdict = pair_of(all_).states.change(*each, state_change{}.with(disk::outdated),
-                                                         state::change_kind::soft);
-        if (verdict < verdict::success) {
+        const auto judged = request_state(*each, change_to(disk::outdated));
+        if (judged < verdict::success) {
             all_.log(log_level::error, *each,
                      fmt::format("not outdated: {} I/O stays frozen; stop the users of the device, "
                                  "and demote this node",
-                                 state::text(verdict)));
+                                 state::text(judged)));
             if (all_.common.suspended_fencing) {
                 supersede();
             }

@@ -146,9 +146,7 @@ void volume_handshake::skip_initial_sync(peer_volume& target, const wire::uuids&
         state::accept_skipped_sync(own.generation(), uuids.current, target.own.state.role));
     own.store_bitmap([](bool) {});
     own.store_superblock([](bool) {});
-    pair_of(all_).states.change(target,
-                                state_change{}.with(disk::up_to_date).with_peer(disk::up_to_date),
-                                state::change_kind::hard);
+    force_state(target, change_to(disk::up_to_date).with_peer(disk::up_to_date));
     // An older STATE of ours may be on its way to the peer.
     pair_of(all_).states.send_state(target);
 }
@@ -176,8 +174,7 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
     }
     state::peer_state_facts facts = facts_of(target, word);
     if (presents_other_data(target, facts.reported)) {
-        peer_.drop_link(connection::network_failure,
-                        "the diskless Primary uses a different generation than the Secondary's "
+        peer_.reconnect("the diskless Primary uses a different generation than the Secondary's "
                         "disk. If this persists, attach its disk, or demote it");
         return;
     }
@@ -203,8 +200,7 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
     }
     if (target.state.connection == connection::wf_sync_uuid && there == connection::connected &&
         facts.reported.disk == disk::inconsistent) {
-        peer_.drop_link(connection::network_failure,
-                        "the sync source for the added space had an I/O error: reconnecting to "
+        peer_.reconnect("the sync source for the added space had an I/O error: reconnecting to "
                         "compare the disks");
         return;
     }
@@ -227,14 +223,12 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
                       view.meaning == state::peer_state_meaning::verify_ended;
     if (ends) {
         // What else has changed there in the same moment it does not say again.
-        pair_of(all_).states.change(target, state::role_and_pause_of(facts.reported),
-                                    state::change_kind::hard);
+        force_state(target, state::role_and_pause_of(facts.reported));
     }
     switch (view.meaning) {
     case state::peer_state_meaning::closing:
         if (!state::well_formed(facts.reported)) {
-            peer_.drop_link(connection::protocol_error,
-                            "the peer's STATE names states that do not exist");
+            peer_.protocol_error("the peer's STATE names states that do not exist");
         }
         return;
     case state::peer_state_meaning::resync_ended:
@@ -250,8 +244,7 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
         return;
     case state::peer_state_meaning::take:
         if (!peer_.is_numbered() && state::disk_appears_uncompared(facts)) {
-            peer_.drop_link(
-                connection::network_failure,
+            peer_.reconnect(
                 "the peer attached a disk without a handshake: reconnecting to compare the disks");
             return;
         }
@@ -268,8 +261,7 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
         return;
     }
     if (state::attaches_cross(facts)) {
-        peer_.drop_link(
-            connection::network_failure,
+        peer_.reconnect(
             "both nodes attached their disks at once: reconnecting to compare the disks");
         return;
     }
@@ -318,8 +310,7 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
                          decision.text()));
     if (decision.amendment != state::amendment::none) {
         pair_of(all_).reports.amend(target, decision.amendment);
-        peer_.drop_link(connection::network_failure,
-                        "the UUIDs do not show which disk is newer: reconnecting");
+        peer_.reconnect("the UUIDs do not show which disk is newer: reconnecting");
         return false;
     }
     if (decision.kept_bits > 0) {
@@ -353,22 +344,19 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
             return false;
         case state::refusal_consequence::fail_own_disk:
             target.own.io_error_seen = false;
-            pair_of(all_).states.change(target, state_change{}.with(disk::failed),
-                                        state::change_kind::hard);
+            force_state(target, change_to(disk::failed));
             return false;
         case state::refusal_consequence::peer_attach_aborted:
             // It decides alike, and drops its disk; but first it has to hear of ours.
             pair_of(all_).states.send_uuids(target);
             pair_of(all_).states.send_state(target);
-            pair_of(all_).states.change(target, state_change{}.with_peer(disk::diskless),
-                                        state::change_kind::hard);
+            force_state(target, state_change{}.with_peer(disk::diskless));
             return false;
         }
     }
     if (state::marks_need_generation(input, decision) && !notes(target.own).peer_is_ahead) {
         pair_of(all_).generations.make_new(target.own);
-        peer_.drop_link(
-            connection::network_failure,
+        peer_.reconnect(
             "the peer may lack blocks that are marked here: reconnecting to resync them");
         return false;
     }
@@ -441,9 +429,9 @@ void volume_handshake::mark_all(peer_volume& target, const state::peer_state_fac
 // A change of role waits for the end of a handshake, since the peer decides by the role that it was
 // sent. This one follows from the decision, which the peer makes alike; it hears of it afterwards.
 bool volume_handshake::demote_victim() {
-    const auto verdict = pair_of(all_).states.change_all(state_change{}.with(role::secondary),
-                                                         state::change_kind::by_handshake);
-    if (verdict < verdict::success) {
+    const auto judged = all_.plane->states.change(all_, change_to(role::secondary),
+                                                  state::change_kind::by_handshake);
+    if (judged < verdict::success) {
         return false;
     }
     demoted_in_link_ = peer_.link.serial;
@@ -501,14 +489,13 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
             pair_of(all_).generations.make_new(target.own);
             notes(target.own).generation_is_idle = target.own.state.suspended_fencing;
         }
-        pair_of(all_).states.change_all(state_change{}.with_suspended_no_data(false),
-                                        state::change_kind::hard);
+        force_state(all_, state_change{}.with_suspended_no_data(false));
         if (!all_.common.suspended()) {
             pair_of(all_).generations.make_due(); // the other volumes go on as well
         }
         // Frozen for fencing it stays so: nobody has said that the peer is out, and nothing that it
         // lacks is completed before it is back as sync target, or fenced.
-        peer_.drop_link(connection::protocol_error, "the peer has been restarted");
+        peer_.protocol_error("the peer has been restarted");
         return;
     }
     if (next == connection::wf_bitmap_s &&
@@ -550,10 +537,10 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
         negotiated = disk::negotiating; // the peer may have one by the time that it hears of ours
     }
     const auto adoption = state::adopt_peer_state(fresh, view, next, negotiated);
-    const auto verdict = pair_of(all_).states.change(target, adoption.wanted, adoption.kind);
-    if (verdict < verdict::success) {
+    const auto judged = all_.plane->states.change(target, adoption.wanted, adoption.kind);
+    if (judged < verdict::success) {
         peer_.disconnect_at_once(
-            fmt::format("the peer's state was rejected: {}", state::text(verdict)));
+            fmt::format("the peer's state was rejected: {}", state::text(judged)));
         return;
     }
     if (agrees && target.own.disk != nullptr && !peer_.is_numbered() &&

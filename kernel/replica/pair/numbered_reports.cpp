@@ -186,7 +186,7 @@ void numbered_reports::announce_disk(volume_number number, std::uint64_t link_se
         return;
     }
     pair_of(all_).commits.prepare(
-        number, state_change{}.with(disk::negotiating),
+        number, change_to(disk::negotiating),
         [this, still_untold, again](vote given, const wire::twopc_reply&) {
             peer_volume* const found = still_untold();
             if (found != nullptr && given == vote::yes) {
@@ -273,8 +273,7 @@ void numbered_reports::current_uuid_received(peer_volume& target, const wire::cu
         return;
     }
     if (notes(target).own_behind && target.own.has_disk(disk::outdated)) {
-        peer_.drop_link(
-            connection::network_failure,
+        peer_.reconnect(
             "the Primary has lost its disk, and has outdated information about the local disk");
     } else {
         take_generation(target, said.value, said.weak | wire::mask_of(peer_.node_ids->peer));
@@ -310,11 +309,9 @@ void numbered_reports::were_left_out(peer_volume& target) {
         target.own.state.disk != disk::up_to_date) {
         return;
     }
-    peer_.drop_link(connection::network_failure,
-                    "the peer has written without this node: reconnecting to resync");
+    peer_.reconnect("the peer has written without this node: reconnecting to resync");
     if (all_.common.role != role::primary) {
-        pair_of(all_).states.change(target, state_change{}.with(disk::outdated),
-                                    state::change_kind::hard);
+        force_state(target, change_to(disk::outdated));
     }
 }
 
@@ -326,8 +323,7 @@ void numbered_reports::state_received(peer_volume& target, std::uint32_t bits) {
         pair_of(all_).connecting.state_received(target.number, word);
     } else if (target.own.has_disk() && target.state.peer_disk == disk::diskless &&
                state::unpack(word.bits).disk > disk::negotiating) {
-        peer_.drop_link(
-            connection::network_failure,
+        peer_.reconnect(
             "the peer attached its disk before it knew of ours: reconnecting to compare the disks");
     } else {
         pair_of(all_).handshake.state_received(target, word);
@@ -336,8 +332,7 @@ void numbered_reports::state_received(peer_volume& target, std::uint32_t bits) {
 
 void numbered_reports::role_received(std::uint32_t bits) {
     if (state::unpack(bits).role == role::secondary && !pair_of(all_).connecting.is_open()) {
-        pair_of(all_).states.change_all(state_change{}.with_peer(role::secondary),
-                                        state::change_kind::hard);
+        force_state(all_, state_change{}.with_peer(role::secondary));
     }
 }
 

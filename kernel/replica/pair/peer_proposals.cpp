@@ -9,8 +9,7 @@ namespace {
 void consider_demotion(peer& from) {
     pair_of(from.all).commits.when_ended([&from](const wire::twopc_request* commit) {
         if (commit != nullptr) {
-            pair_of(from.all).states.change_all(state_change{}.with_peer(role::secondary),
-                                                state::change_kind::hard);
+            force_state(from.all, state_change{}.with_peer(role::secondary));
         }
     });
     pair_of(from.all).commits.answer(vote::yes);
@@ -36,8 +35,7 @@ void consider_resync(peer& from, volume_number number, bool as_source) {
             }
             if (peer_volume* const found = if_possible()) {
                 const auto next = as_source ? connection::wf_bitmap_s : connection::wf_bitmap_t;
-                pair_of(from.all).states.change(*found, state_change{}.with(next),
-                                                state::change_kind::hard);
+                force_state(*found, change_to(next));
             } else {
                 from.sent.connect_again("the resync that was agreed on is not possible any more");
             }
@@ -50,8 +48,7 @@ void consider_as_request(peer& from, volume_number about, const state_change& as
         if (from.common.connection == connection::tear_down) {
             pair_of(from.all).states.peer_left();
         } else if (commit == nullptr && !pair_of(from.all).commits.has_refused()) {
-            pair_of(from.all).states.drop_link(connection::network_failure,
-                                               "the peer has aborted an agreed state change");
+            from.reconnect("the peer has aborted an agreed state change");
         }
     });
     pair_of(from.all).commands.proposal_received(about, asked);
@@ -71,11 +68,11 @@ void consider_proposal(peer& from, const wire::header& head, const wire::twopc_r
         pair_of(from.all).commits.answer(vote::retry);
     } else if (resizes) {
         pair_of(from.all).resizes.proposed(head.volume, request);
-    } else if (asked == state_change{} || asked == state_change{}.with(disk::negotiating) ||
+    } else if (asked == state_change{} || asked == change_to(disk::negotiating) ||
                (head.volume != wire::whole_resource && from.find(head.volume) == nullptr &&
                 named.connection < connection::connected)) {
         pair_of(from.all).commits.answer(vote::yes);
-    } else if (asked == state_change{}.with(role::secondary)) {
+    } else if (asked == change_to(role::secondary)) {
         consider_demotion(from);
     } else if (named.connection == connection::wf_bitmap_s ||
                named.connection == connection::wf_bitmap_t) {

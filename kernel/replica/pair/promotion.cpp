@@ -378,28 +378,27 @@ static void store_demotion(machinery& all, const on_outcome& done) {
 }
 
 static void become_secondary(machinery& all, const on_outcome& done) {
-    pair_of(all).commands.change_resource(
-        state_change{}.with(role::secondary), [&all, done](outcome result) {
-            --all.demotions;
-            if (!result.ok) {
-                done(std::move(result));
-                return;
-            }
-            for (auto& [number, each] : all.volumes) {
-                if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
-                    notes(*each).new_generation_due &=
-                        !marks_say_enough(all, *each) && !peer_lacks_nothing(all, *each);
-                    if (keeps_more_than_peer(all, *each)) {
-                        pair_of(all).generations.make_new(*each);
-                    }
-                    each->disk->set_generation(
-                        state::with_role(each->disk->generation(), role::secondary));
+    pair_of(all).commands.change_resource(change_to(role::secondary), [&all, done](outcome result) {
+        --all.demotions;
+        if (!result.ok) {
+            done(std::move(result));
+            return;
+        }
+        for (auto& [number, each] : all.volumes) {
+            if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
+                notes(*each).new_generation_due &=
+                    !marks_say_enough(all, *each) && !peer_lacks_nothing(all, *each);
+                if (keeps_more_than_peer(all, *each)) {
+                    pair_of(all).generations.make_new(*each);
                 }
-                // The peer was not asked, so it has to be told.
-                pair_of(all).states.send_state(at_peer(*each));
+                each->disk->set_generation(
+                    state::with_role(each->disk->generation(), role::secondary));
             }
-            store_demotion(all, done);
-        });
+            // The peer was not asked, so it has to be told.
+            pair_of(all).states.send_state(at_peer(*each));
+        }
+        store_demotion(all, done);
+    });
 }
 
 void demote(machinery& all, bool force, on_outcome done) {
@@ -407,7 +406,7 @@ void demote(machinery& all, bool force, on_outcome done) {
         done(outcome_of(verdict::nothing_to_do));
         return;
     }
-    const auto refused = pair_of(all).states.try_change_all(state_change{}.with(role::secondary));
+    const auto refused = pair_of(all).states.try_change_all(change_to(role::secondary));
     if (refused < verdict::success) {
         done(outcome_of(refused));
         return;
@@ -449,7 +448,7 @@ static void leave_outdated(machinery& all, const on_outcome& done) {
     ++pair_of(all).leaving_outdated;
     note_behind(all);
     promotion::store_all(all, [&all, done](const outcome&) {
-        const auto leave = state_change{}.with(connection::disconnecting);
+        const auto leave = change_to(connection::disconnecting);
         pair_of(all).commands.change_resource(
             leave.with(disk::outdated), [&all, done](outcome result) {
                 const auto code = static_cast<verdict>(result.code);
@@ -470,10 +469,10 @@ void disconnect_politely(machinery& all, on_outcome done) {
         done(outcome_of(verdict::nothing_to_do));
         return;
     }
-    const auto leave = state_change{}.with(connection::disconnecting);
+    const auto leave = change_to(connection::disconnecting);
     const auto close = [&all, done](const outcome& result) {
         if (result.ok) {
-            pair_of(all).states.disconnect_at_once({}, parting::by_command);
+            peer_of(all).disconnect_at_once({}, parting::by_command);
         }
         done(result.ok ? outcome{} : result);
     };
@@ -503,11 +502,10 @@ void disconnect_politely(machinery& all, on_outcome done) {
 outcome begin_connecting(machinery& all, const options::net_options& net) {
     peer_of(all).net = net;
     peer_of(all).has_net = true;
-    const auto verdict = pair_of(all).states.change_all(
-        state_change{}.with(connection::unconnected), state::change_kind::soft);
-    if (verdict < verdict::success) {
+    const auto judged = request_state(all, change_to(connection::unconnected));
+    if (judged < verdict::success) {
         peer_of(all).has_net = false;
-        return outcome_of(verdict);
+        return outcome_of(judged);
     }
     if (all.volumes.empty()) {
         peer_of(all).common.connection = connection::unconnected;

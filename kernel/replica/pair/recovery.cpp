@@ -16,13 +16,12 @@ disk peer_disk_after(const state::volume_state& before) {
     return is_settled ? before.peer_disk : disk::unknown;
 }
 
-void restore_volume(machinery& all, volume& target, const state::volume_state& before) {
-    const auto wanted = state_change{}
-                            .with(disk::up_to_date)
+void restore_volume(volume& target, const state::volume_state& before) {
+    const auto wanted = change_to(disk::up_to_date)
                             .with_peer(peer_disk_after(before))
                             .with_paused_user(before.sync_paused_user)
                             .with_suspended_user(before.suspended_user);
-    pair_of(all).states.change(target, wanted, state::change_kind::hard);
+    force_state(target, wanted);
 }
 
 // As at the loss of a link: while I/O is frozen it is open whether the two go apart.
@@ -57,9 +56,9 @@ void recover_primary(machinery& all, const per_peer<recovery_facts>& peers) {
     peer_of(all).link.serial = before.link;
     peer_of(all).parted = before.parted;
     for (auto& [number, each] : all.volumes) {
-        restore_volume(all, *each, before.states.at(number));
+        restore_volume(*each, before.states.at(number));
     }
-    pair_of(all).states.change_all(state_change{}.with(role::primary), state::change_kind::hard);
+    force_state(all, change_to(role::primary));
     for (auto& [number, each] : all.volumes) {
         restore_generation(all, *each);
     }

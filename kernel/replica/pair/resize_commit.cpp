@@ -92,8 +92,7 @@ void resize_commit::proposed(volume_number about, const wire::twopc_request& req
                 return;
             }
             if (commit->second == 0 || commit->second > most) {
-                peer_.drop_link(connection::protocol_error,
-                                "TWOPC_COMMIT of a size that exceeds the local disk");
+                peer_.protocol_error("TWOPC_COMMIT of a size that exceeds the local disk");
                 return;
             }
             wire::sizes agreed = notes(*found).sizes.value_or(wire::sizes{});

@@ -60,8 +60,7 @@ void resync_control::prepare_full_sync(peer_volume& target, bool as_source) {
             if (as_source && again->state.connection == connection::starting_sync_s) {
                 start_source(*again);
             } else if (!as_source && again->state.connection == connection::starting_sync_t) {
-                pair_of(all_).states.change(*again, state_change{}.with(connection::wf_sync_uuid),
-                                            state::change_kind::hard);
+                force_state(*again, change_to(connection::wf_sync_uuid));
             }
         });
     });
@@ -104,24 +103,21 @@ void resync_control::begin_source(const run_id& run, int code) {
     }
     if (found->own.state.disk == disk::inconsistent) {
         // As source it would be UpToDate, and overwrite what only the peer has.
-        peer_.drop_link(
-            connection::network_failure,
+        peer_.reconnect(
             "the local disk had an I/O error before its resync: reconnecting to compare the disks");
         return;
     }
     const bool unannounced = found->state.connection == connection::connected;
     if (unannounced && found->state.peer_disk != disk::up_to_date &&
         peer_.handshake.peer_is_lockstep()) {
-        peer_.drop_link(
-            connection::network_failure,
+        peer_.reconnect(
             "the peer has missed writes since the device grew: reconnecting to compare the disks");
         return;
     }
-    const auto verdict = pair_of(all_).states.change(
-        *found, state_change{}.with(connection::sync_source).with_peer(disk::inconsistent),
-        state::change_kind::soft);
-    if (verdict < verdict::success) {
-        peer_.drop_link(connection::protocol_error, state::text(verdict));
+    const auto judged =
+        request_state(*found, change_to(connection::sync_source).with_peer(disk::inconsistent));
+    if (judged < verdict::success) {
+        peer_.protocol_error(state::text(judged));
         return;
     }
     all_.checkpoints.note_full_resync(*found);
@@ -170,7 +166,7 @@ void resync_control::sync_uuid_received(peer_volume& target, std::uint64_t sync_
                             is_sync_source(target.state.connection);
     if (source_too) {
         // Both attached their disks at once, and each compared with what the other had said before.
-        peer_.drop_link(connection::network_failure, "both nodes became sync source");
+        peer_.reconnect("both nodes became sync source");
         return;
     }
     if (target.state.connection == connection::starting_sync_t) {
@@ -191,8 +187,7 @@ void resync_control::sync_uuid_received(peer_volume& target, std::uint64_t sync_
                             target.state.connection == connection::behind;
     if (target.state.connection == connection::connected &&
         target.own.state.disk == disk::inconsistent) {
-        peer_.drop_link(connection::network_failure,
-                        "the peer started a resync before it knew of the local I/O error: "
+        peer_.reconnect("the peer started a resync before it knew of the local I/O error: "
                         "reconnecting to compare the disks");
         return;
     }
@@ -230,11 +225,10 @@ void resync_control::start_target(peer_volume& target, std::uint64_t sync_uuid) 
     target.own.disk->set_generation(
         as_target(target.own.disk->generation(), sync_uuid, target.own.state.role));
     // Only Inconsistent may be found after a crash from here on, so that is stored first.
-    const auto verdict = pair_of(all_).states.change(
-        target, state_change{}.with(connection::sync_target).with(disk::inconsistent),
-        state::change_kind::soft);
-    if (verdict < verdict::success) {
-        peer_.drop_link(connection::protocol_error, state::text(verdict));
+    const auto judged =
+        request_state(target, change_to(connection::sync_target).with(disk::inconsistent));
+    if (judged < verdict::success) {
+        peer_.protocol_error(state::text(judged));
         return;
     }
     all_.checkpoints.note_full_resync(target);
@@ -270,8 +264,7 @@ void resync_control::believe_target(peer_volume& target) {
             found->state.connection == connection::connected &&
             found->state.peer_disk == disk::inconsistent) {
             notes(*found).is_behind = false;
-            pair_of(all_).states.change(*found, state_change{}.with_peer(disk::up_to_date),
-                                        state::change_kind::hard);
+            force_state(*found, state_change{}.with_peer(disk::up_to_date));
         }
     });
 }
@@ -309,8 +302,7 @@ void resync_control::target_gave_up(peer_volume& target) {
 void resync_control::connect_anew(peer_volume& target) {
     all_.defer([this, run = peer_.resync.this_run(target)] {
         if (peer_.resync.still(run) != nullptr) {
-            peer_.drop_link(connection::network_failure,
-                            "the peer has ended the resync, and still lacks some blocks");
+            peer_.reconnect("the peer has ended the resync, and still lacks some blocks");
         }
     });
 }
@@ -351,7 +343,7 @@ void resync_control::finished(peer_volume& target) {
         peer_.resync.tick(again);
     };
     peer_.resync.log_end(target);
-    state_change wanted = state_change{}.with(connection::connected);
+    state_change wanted = change_to(connection::connected);
     if (target.run.failed_bits > 0) {
         all_.log(log_level::error, target,
                  fmt::format("            {} failed blocks", target.run.failed_bits));
@@ -393,12 +385,11 @@ void resync_control::finished(peer_volume& target) {
             return;
         }
         found->reset_run();
-        pair_of(all_).states.change(*found, wanted, state::change_kind::hard);
+        force_state(*found, wanted);
         if (was_target) {
             all_.helpers.call_for_volume("after-resync-target", found->own, {});
         } else if (is_spoiled) {
-            pair_of(all_).states.change(*found, state_change{}.with(disk::inconsistent),
-                                        state::change_kind::hard);
+            force_state(*found, change_to(disk::inconsistent));
         } else if (complete) {
             pair_of(all_).fencing.resync_finished();
         }

@@ -137,8 +137,7 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
     if ((sizes.flags & wire::size_flag::awaits_resync) != 0 &&
         target.state.connection == connection::wf_sync_uuid) {
         // Two resizes have crossed, and a node was demoted between the two decisions.
-        pair_of(all_).states.drop_link(connection::network_failure,
-                                       "both nodes became sync target");
+        peer_of(all_).reconnect("both nodes became sync target");
         return;
     }
     const auto measured = has_sized_disk(target.own) ? all_.world.measure_disk(target.number)
@@ -166,7 +165,7 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
         return;
     }
     if (told && layout->data_sectors_max > notes(target).capacity_sent) {
-        pair_of(all_).states.drop_link(connection::network_failure, "our disk has grown meanwhile");
+        peer_of(all_).reconnect("our disk has grown meanwhile");
         return;
     }
     const bool grown = measured->data_sectors != target.own.disk->properties.data_sectors;
@@ -187,9 +186,8 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
                          }
                          if (!moved) {
                              all_.moves.end(found.own);
-                             pair_of(all_).states.drop_link(connection::network_failure,
-                                                            "the size could not be agreed upon: " +
-                                                                moved.error().what);
+                             peer_of(all_).reconnect("the size could not be agreed upon: " +
+                                                     moved.error().what);
                              return;
                          }
                          agree_with_peer(found, sizes, grown);
@@ -210,7 +208,7 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     };
     if (decision.refusal != state::sizes_refusal::none) {
         end_move(target.own);
-        pair_of(all_).states.disconnect_at_once(
+        peer_of(all_).disconnect_at_once(
             fmt::format("{} {}", state::text(decision.refusal), state::remedy(decision.refusal)));
         return;
     }
@@ -228,9 +226,7 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     if (exchanges_bitmaps(target.state.connection)) {
         marker("resize-during-bitmap-exchange");
         end_move(target.own);
-        pair_of(all_).states.drop_link(
-            connection::network_failure,
-            "the size changes while bitmaps of the old one are exchanged");
+        peer_of(all_).reconnect("the size changes while bitmaps of the old one are exchanged");
         return;
     }
     // The target may have ended this resync already, and would wait for one of the new part.
@@ -240,16 +236,12 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
         target.state.peer_role != role::primary) {
         marker("growth-during-requested-resync");
         end_move(target.own);
-        pair_of(all_).states.drop_link(
-            connection::network_failure,
-            "the size changes during a resync: reconnecting to restart it");
+        peer_of(all_).reconnect("the size changes during a resync: reconnecting to restart it");
         return;
     }
     if (state::is_verify(target.state.connection)) {
         end_move(target.own);
-        pair_of(all_).states.drop_link(
-            connection::network_failure,
-            "the size changes during a verify, where no resync can begin");
+        peer_of(all_).reconnect("the size changes during a verify, where no resync can begin");
         return;
     }
     const std::uint64_t serial = target.peer.link.serial;
@@ -259,8 +251,7 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
                  peer_volume& found = *peer.find(number);
                  if (peer.link.up && peer.link.serial == serial) {
                      if (!stored) {
-                         pair_of(all_).states.drop_link(connection::network_failure,
-                                                        "the new size could not be stored");
+                         peer_of(all_).reconnect("the new size could not be stored");
                      } else {
                          answer_peer(found, decision, no_resync);
                      }
@@ -306,12 +297,10 @@ void size_changes::resync_what_is_behind(peer_volume& target) {
     const bool has_errors =
         std::min(target.own.state.disk, target.state.peer_disk) == disk::inconsistent;
     if (!has_errors || !target.peer.handshake.peer_is_lockstep()) {
-        pair_of(all_).states.drop_link(
-            connection::network_failure,
+        peer_of(all_).reconnect(
             "the device has grown while a disk is out of sync: reconnecting to compare the disks");
     } else if (target.own.state.disk == disk::up_to_date) {
-        pair_of(all_).states.change(target, state_change{}.with(connection::wf_bitmap_s),
-                                    state::change_kind::hard);
+        force_state(target, change_to(connection::wf_bitmap_s));
         // By these the peer finds that it is the target.
         pair_of(all_).states.send_uuids(target);
         pair_of(all_).states.send_state(target);
@@ -337,8 +326,7 @@ void size_changes::resync_new_part(peer_volume& target) {
     if (is_source_of_new_part(target)) {
         pair_of(target.peer.all).resyncs.start_source(target);
     } else {
-        pair_of(all_).states.change(target, state_change{}.with(connection::wf_sync_uuid),
-                                    state::change_kind::hard);
+        force_state(target, change_to(connection::wf_sync_uuid));
     }
 }
 
@@ -408,7 +396,7 @@ void size_changes::resize_now(volume& target, const disk_properties& properties,
     }
     const auto layout = layout_on(target, properties, target.disk->layout.striping);
     if (!layout) {
-        done(refused(layout.error().code, layout.error().what, layout.error().remedy));
+        done(refused(layout.error()));
         return;
     }
     auto facts = facts_of(at_peer(target));
@@ -429,8 +417,7 @@ void size_changes::resize_now(volume& target, const disk_properties& properties,
         problem = state::size_error::resize_during_resync;
     }
     if (problem != state::size_error::none) {
-        done(refused(static_cast<int>(problem), std::string(state::text(problem)),
-                     std::string(state::remedy(problem))));
+        done(refused(error_of(problem)));
         return;
     }
     if (*layout == target.disk->layout && state::agreed_size(facts) == target.size_sectors) {
@@ -446,8 +433,7 @@ void size_changes::resize_now(volume& target, const disk_properties& properties,
             volume& found = *all_.find(number);
             if (!moved) {
                 all_.moves.end(found);
-                const error& why = moved.error();
-                done(refused(why.code, why.what, why.remedy));
+                done(refused(moved.error()));
                 return;
             }
             resize_held(found, arguments, done);
@@ -459,9 +445,7 @@ void size_changes::resize_held(volume& target, const resize_arguments& arguments
     if (at_peer(target).state.connection > connection::connected) {
         // Begun while it drained.
         all_.moves.end(target);
-        constexpr auto why = state::size_error::resize_during_resync;
-        done(refused(static_cast<int>(why), std::string(state::text(why)),
-                     std::string(state::remedy(why))));
+        done(refused(error_of(state::size_error::resize_during_resync)));
         return;
     }
     target.options.size_sectors = arguments.size_sectors;

@@ -115,15 +115,7 @@ verdict state_changes::try_change_all(const state_change& wanted, state::change_
     return result;
 }
 
-// A handler or a store that the pair began may end after it has become a mesh.
-static bool is_retired(const machinery& all) {
-    return all.plane != all.first_plane;
-}
-
 verdict state_changes::change(volume& target, const state_change& wanted, state::change_kind kind) {
-    if (is_retired(all_)) {
-        return all_.plane->states.change(target, wanted, kind);
-    }
     const auto changed =
         state::change(at_peer(target).whole_state(), wanted, kind, context(&target));
     if (changed.accepted() && changed.code != verdict::nothing_to_do) {
@@ -132,18 +124,7 @@ verdict state_changes::change(volume& target, const state_change& wanted, state:
     return changed.code;
 }
 
-verdict state_changes::change(peer_volume& target, const state_change& wanted,
-                              state::change_kind kind) {
-    if (is_retired(all_)) {
-        return all_.plane->states.change(target, wanted, kind);
-    }
-    return change(target.own, wanted, kind);
-}
-
 verdict state_changes::change_all(const state_change& wanted, state::change_kind kind) {
-    if (is_retired(all_)) {
-        return all_.plane->states.change_all(all_, wanted, kind);
-    }
     if (kind != state::change_kind::hard) {
         const verdict refused = try_change_all(wanted, kind);
         if (refused < verdict::success) {

@@ -20,11 +20,11 @@ public:
 
     state::transition_context context(const volume* about) const;
 
+    // Only state_rules.cpp calls these two. All others use force_state() or request_state(),
+    // because a
+    // handler or a store that the pair began may end after it has become a mesh.
     // Changes one volume. A change of what all volumes share (role, suspension) reaches all.
     state::verdict change(volume& target, const state::state_change& wanted,
-                          state::change_kind kind);
-    // Changes how one stands to this peer, and what it means for the own disk.
-    state::verdict change(peer_volume& target, const state::state_change& wanted,
                           state::change_kind kind);
     // Changes all volumes and the resource itself, or none: roles, connections below Connected,
     // suspension.

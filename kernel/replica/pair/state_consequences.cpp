@@ -65,7 +65,7 @@ void state_changes::after_thaw(const state::volume_state& before,
                 thaw_with_data(after);
             }
         } else if (own_back || (parts && !pair_of(all_).awaits_data())) {
-            change_all(state_change{}.with_suspended_no_data(false), state::change_kind::hard);
+            force_state(all_, state_change{}.with_suspended_no_data(false));
             // The own disk is enough to go on, with a generation of its own.
             if (!all_.common.suspended()) {
                 pair_of(all_).generations.make_due();
@@ -98,7 +98,7 @@ void state_changes::after_thaw(const state::volume_state& before,
 void state_changes::thaw_alone() {
     pair_of(all_).generations.make_due();
     peer_of(all_).transfers.give_up_peer();
-    change_all(state_change{}.with_suspended_fencing(false), state::change_kind::hard);
+    force_state(all_, state_change{}.with_suspended_fencing(false));
     all_.writes.thawed();
 }
 
@@ -109,7 +109,7 @@ void state_changes::thaw_alone() {
 void state_changes::thaw_with_data(const state::volume_state& frozen) {
     if (frozen.suspended_no_data && !pair_of(all_).awaits_data()) {
         pair_of(all_).generations.make_due();
-        change_all(state_change{}.with_suspended_no_data(false), state::change_kind::hard);
+        force_state(all_, state_change{}.with_suspended_no_data(false));
         pair_of(all_).send_again();
         all_.writes.thawed();
     }
@@ -125,7 +125,7 @@ void state_changes::thaw_with_peer(const state::volume_state& frozen, bool on_on
                !pair_of(all_).fencing.holds()) {
         pair_of(all_).generations.make_due();
         pair_of(all_).send_again();
-        change_all(state_change{}.with_suspended_fencing(false), state::change_kind::hard);
+        force_state(all_, state_change{}.with_suspended_fencing(false));
         all_.writes.thawed();
     }
 }
@@ -133,7 +133,7 @@ void state_changes::thaw_with_peer(const state::volume_state& frozen, bool on_on
 void state_changes::peer_lacks_volumes() {
     for (auto& [number, each] : all_.volumes) {
         if (at_peer(*each).lacks_it()) {
-            change(*each, {}, state::change_kind::hard); // nobody negotiates about its disk
+            force_state(*each, {}); // nobody negotiates about its disk
             all_.writes.state_moved(*each);
         }
     }
@@ -251,7 +251,7 @@ void state_changes::after_sync(volume& target, const state::volume_state& before
 }
 
 void state_changes::set_connection(connection value) {
-    change_all(state_change{}.with(value), state::change_kind::hard);
+    force_state(all_, change_to(value));
     if (all_.volumes.empty() && peer_of(all_).common.connection != value) {
         peer_of(all_).common.connection = value;
         all_.world.changed();

@@ -13,11 +13,11 @@ struct pair_states final : state_rules {
 
     verdict change(peer_volume& there, const state_change& wanted,
                    state::change_kind kind) const override {
-        return pair_of(there.peer.all).states.change(there, wanted, kind);
+        return change(there.own, wanted, kind);
     }
 
-    verdict change_all(machinery& all, const state_change& wanted,
-                       state::change_kind kind) const override {
+    verdict change(resource_context& all, const state_change& wanted,
+                   state::change_kind kind) const override {
         return pair_of(all).states.change_all(wanted, kind);
     }
 };

@@ -17,7 +17,7 @@ struct pair_syncs final : sync_rules {
 
     void start_verify(peer_volume& there, const on_outcome& done) const override {
         pair_of(there.peer.all)
-            .commands.change_volume(there.own, state_change{}.with(connection::verify_s), done);
+            .commands.change_volume(there.own, change_to(connection::verify_s), done);
     }
 
     bool may_request(const peer_volume&, std::uint64_t, std::uint64_t) const override {

@@ -182,8 +182,7 @@ void pair_transactions::take_part(const wire::header& head, const wire::twopc_re
     } else if (ours_) {
         send_vote(peer_, vote::retry, own_reply);
     } else if (theirs_) {
-        peer_.drop_link(connection::protocol_error,
-                        "the peer begins a transaction, and has not ended its last one");
+        peer_.protocol_error("the peer begins a transaction, and has not ended its last one");
     } else {
         const bool parts = head.code == command::twopc_prepare &&
                            connection_in(change_in(request)) == connection::disconnecting;

@@ -37,10 +37,9 @@ void volume_handshake::let_waiting_go() {
 void volume_handshake::enter_parameters(const std::function<void()>& before_volumes) {
     peer_.handshake.enter(handshake_phase::parameters);
     peer_.link.resume_receiving();
-    const auto verdict = pair_of(all_).states.change_all(
-        state_change{}.with(connection::wf_report_params), state::change_kind::hard);
-    if (verdict < verdict::success) {
-        peer_.drop_link(connection::network_failure, state::text(verdict));
+    const auto judged = force_state(all_, change_to(connection::wf_report_params));
+    if (judged < verdict::success) {
+        peer_.reconnect(state::text(judged));
         return;
     }
     if (all_.volumes.empty()) {
@@ -131,8 +130,7 @@ void volume_handshake::peer_removes(peer_volume& target) {
     target.presence = peer_presence::missing;
     notes(target).handshake_due = notes(target).hears_first = false;
     notes(target).handshake_sent = true;
-    pair_of(all_).states.change(target, state_change{}.with(connection::wf_report_params),
-                                state::change_kind::hard);
+    force_state(target, change_to(connection::wf_report_params));
     all_.defer([this] { pair_of(all_).states.peer_lacks_volumes(); });
     pair_of(all_).states.forget_peer_of(target);
     all_.reads.peer_lost(target);

@@ -43,8 +43,7 @@ void check_congestion(peer_volume& target) {
         return;
     }
     all.log(log_level::info, target, "congestion: " + why);
-    pair_of(all).states.change(target, state_change{}.with(connection::ahead),
-                               state::change_kind::hard);
+    force_state(target, change_to(connection::ahead));
     if (target.state.connection == connection::ahead) {
         // Before the first OUT_OF_SYNC, which the peer expects only when it is Behind.
         pair_of(all).states.send_state(target);

@@ -171,8 +171,7 @@ void read_path::reply_received(peer_volume& there, const wire::data_header& head
     if (read == nullptr || read->target != &there.own ||
         read->at[there.peer.id].net != net_part::sent || read->op != io_request::operation::read ||
         read->sector != head.sector || read->size != size) {
-        there.peer.drop_link(connection::protocol_error,
-                             "DATA_REPLY for a read that is not under way");
+        there.peer.protocol_error("DATA_REPLY for a read that is not under way");
         return;
     }
     std::memcpy(read->memory, data.data(), size);
@@ -186,8 +185,7 @@ void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
     app_request* read = write_path_.find(ack.block_id);
     if (read == nullptr || read->target != &there.own ||
         read->at[there.peer.id].net != net_part::sent || read->op != io_request::operation::read) {
-        there.peer.drop_link(connection::protocol_error,
-                             "NEG_DREPLY for a read that is not under way");
+        there.peer.protocol_error("NEG_DREPLY for a read that is not under way");
         return;
     }
     --there.counters.net_pending;

@@ -76,8 +76,7 @@ void write_path::serve_waiting() {
 void write_path::fail_waiting(volume& target, int error) {
     if (context_.resource_options.on_no_data_accessible == options::on_no_data::suspend_io) {
         // Frozen until a disk or a peer with the data is back (or resume-io by hand).
-        context_.plane->states.change_all(
-            *target.owner, state_change{}.with_suspended_no_data(true), state::change_kind::hard);
+        force_state(context_, state_change{}.with_suspended_no_data(true));
         return;
     }
     end_waiting(target, error);

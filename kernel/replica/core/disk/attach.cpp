@@ -73,20 +73,13 @@ void disk_management::attach(volume& target, const disk_properties& properties,
     const auto job_place =
         format::superblock_offset(placement_of(properties), properties.metadata_sectors * 512);
     if (!job_place) {
-        done(refused(job_place.error().code, job_place.error().what, job_place.error().remedy));
+        done(refused(job_place.error()));
         return;
     }
     target.options = options;
-    const auto verdict = context_.plane->states.change(target, state_change{}.with(disk::attaching),
-                                                       state::change_kind::soft);
-    if (verdict < verdict::success) {
-        outcome result;
-        result.ok = false;
-        result.is_state_change = true;
-        result.code = static_cast<int>(verdict);
-        result.text = state::text(verdict);
-        result.remedy = state::remedy(verdict);
-        done(result);
+    const auto judged = request_state(target, change_to(disk::attaching));
+    if (judged < verdict::success) {
+        done(outcome_of(judged));
         return;
     }
     target.disk = std::make_unique<local_disk>(context_, target, properties, write_path_, *this,
@@ -126,20 +119,16 @@ void disk_management::fail_attach(volume& target, const error& why) {
     context_.plane->disks.attach_ended(target, false);
     let_waiting_begin(*job);
     context_.log(log_level::error, target, "attach failed: " + why.text());
-    context_.plane->states.change(target, state_change{}.with(disk::diskless),
-                                  state::change_kind::hard);
+    force_state(target, change_to(disk::diskless));
     local_disk& gone = *target.disk;
     context_.bury(std::move(target.disk));
+    const on_outcome done = std::move(job->done);
     if (job->request.under_way()) {
         // The device may still write into the job's buffer.
         job->request.finished = [](disk_request&, int) {};
-        auto done = std::move(job->done);
         gone.keep(std::move(job));
-        done(refused(why.code != 0 ? why.code : format::attach_error::md_io, why.what, why.remedy));
-        return;
     }
-    job->done(
-        refused(why.code != 0 ? why.code : format::attach_error::md_io, why.what, why.remedy));
+    done(refused(why.code != 0 ? why.code : format::attach_error::md_io, why.what, why.remedy));
 }
 
 void disk_management::superblock_read(volume& target, int error) {
@@ -206,10 +195,7 @@ bool disk_management::prepare(volume& target) {
     const auto flags = state::unpack_flags(own.super.flags);
     const auto size_error = state::check_attach_size(facts, *size_min, flags.consistent);
     if (size_error != state::size_error::none) {
-        fail_attach(target, {std::string(state::text(size_error)),
-                             {},
-                             std::string(state::remedy(size_error)),
-                             static_cast<int>(size_error)});
+        fail_attach(target, error_of(size_error));
         return false;
     }
     job.new_size = state::agreed_size(facts);
@@ -358,13 +344,10 @@ void disk_management::finish_attach(volume& target) {
         target.size_sectors = job->new_size;
         context_.world.size_changed(target.number, target.size_sectors);
     }
-    const auto verdict = context_.plane->disks.enter_service(target, job->judged);
-    if (verdict < verdict::success) {
+    const auto judged = context_.plane->disks.enter_service(target, job->judged);
+    if (judged < verdict::success) {
         target.attaching = std::move(job);
-        fail_attach(target, {std::string(state::text(verdict)),
-                             {},
-                             std::string(state::remedy(verdict)),
-                             static_cast<int>(verdict)});
+        fail_attach(target, error_of(judged));
         return;
     }
     context_.log(log_level::info, target,

@@ -35,8 +35,7 @@ void disk_management::io_error(volume& target, failed_operation what, std::uint6
         return;
     }
     target.io_error_seen = true;
-    context_.plane->states.change(target, state_change{}.with(disk::failed),
-                                  state::change_kind::hard);
+    force_state(target, change_to(disk::failed));
 }
 
 void disk_management::metadata_error(volume& target, std::string_view what, int error) {
@@ -46,8 +45,7 @@ void disk_management::metadata_error(volume& target, std::string_view what, int 
     context_.log(log_level::error, target,
                  fmt::format("meta data IO error, {}: {}. Detaching.", what, std::strerror(error)));
     target.io_error_seen = true;
-    context_.plane->states.change(target, state_change{}.with(disk::failed),
-                                  state::change_kind::hard);
+    force_state(target, change_to(disk::failed));
 }
 
 void disk_management::timed_out(volume& target) {
@@ -65,8 +63,7 @@ void disk_management::timed_out(volume& target) {
     target.io_error_seen = true;
     target.detach_forced = true;
     if (target.state.disk > disk::failed) {
-        context_.plane->states.change(target, state_change{}.with(disk::failed),
-                                      state::change_kind::hard);
+        force_state(target, change_to(disk::failed));
     } else if (!target.failing_handler) {
         store_before_detach(target); // it hangs while its last metadata is stored
     }
@@ -103,8 +100,7 @@ void disk_management::detach(volume& target, bool force, on_outcome done) {
     if (force) {
         const bool failed_already = target.state.disk == disk::failed;
         target.detach_forced = true;
-        context_.plane->states.change(target, state_change{}.with(disk::failed),
-                                      state::change_kind::hard);
+        force_state(target, change_to(disk::failed));
         if (failed_already) {
             // Those that were left to the disk until now are not waited for any longer.
             write_path_.disk_given_up(target);
@@ -215,8 +211,7 @@ void disk_management::maybe_release(volume& target) {
     context_.bury(std::move(target.disk));
     target.log_suspended = false;
     target.prepares_detach = false;
-    context_.plane->states.change(target, state_change{}.with(disk::diskless),
-                                  state::change_kind::hard);
+    force_state(target, change_to(disk::diskless));
     report_detached(target);
     write_path_.state_moved(target);
 }

@@ -116,8 +116,7 @@ void bitmap_exchange::packet_received(peer_volume& target, command code, const_b
     const bool expected = target.state.connection == connection::wf_bitmap_s ||
                           target.state.connection == connection::wf_bitmap_t;
     if (target.state.connection == connection::wf_sync_uuid && !payload.empty()) {
-        peer_.drop_link(connection::network_failure,
-                        "the received bitmap belongs to a resync that the peer aborted: "
+        peer_.reconnect("the received bitmap belongs to a resync that the peer aborted: "
                         "reconnecting to compare the disks");
         return;
     }
@@ -185,8 +184,7 @@ void bitmap_exchange::received_all(peer_volume& target) {
 
 void bitmap_exchange::sent_all(peer_volume& target) {
     if (target.state.connection == connection::wf_bitmap_t) {
-        context_.plane->states.change(target, state_change{}.with(connection::wf_sync_uuid),
-                                      state::change_kind::hard);
+        force_state(target, change_to(connection::wf_sync_uuid));
     }
 }
 
@@ -195,8 +193,7 @@ void bitmap_exchange::break_off(peer_volume& target) {
     if (holds_channel(target)) {
         context_.defer([this, serial = peer_.link.serial] {
             if (peer_.link.up && peer_.link.serial == serial) {
-                peer_.drop_link(connection::network_failure,
-                                "a bitmap transfer was aborted: reconnecting to compare the disks");
+                peer_.reconnect("a bitmap transfer was aborted: reconnecting to compare the disks");
             }
         });
     }

@@ -13,8 +13,7 @@ bool early_requests::keep(const wire::header& head, const wire::earlier_form& re
         return false;
     }
     if (waiting_.size() == waiting_max) {
-        peer_.drop_link(connection::protocol_error,
-                        "too many requests wait for writes that do not come");
+        peer_.protocol_error("too many requests wait for writes that do not come");
     } else {
         waiting_.push_back({head, request});
     }

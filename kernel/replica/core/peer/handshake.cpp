@@ -33,9 +33,8 @@ wire::digest response_to(const wire::auth_challenge& challenge, const peer& with
 
 handshake::handshake(peer& with)
     : peer_(with), context_(with.context), deadline_(context_.clock, [this] {
-          peer_.drop_link(connection::network_failure,
-                          "the peer did not answer during the handshake" +
-                              std::string(asked_for_secret_ ? where_it_ended() : ""));
+          peer_.reconnect("the peer did not answer during the handshake" +
+                          std::string(asked_for_secret_ ? where_it_ended() : ""));
       }) {}
 
 // DRBD: four times ping-timeout for each packet of the handshake.
@@ -98,8 +97,7 @@ void handshake::unexpected(command code) {
         }
         return;
     }
-    peer_.drop_link(connection::protocol_error,
-                    fmt::format("{} was not expected during the handshake", wire::name(code)));
+    peer_.protocol_error(fmt::format("{} was not expected during the handshake", wire::name(code)));
 }
 
 std::string_view handshake::where_it_ended() const {

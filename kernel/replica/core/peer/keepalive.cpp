@@ -104,7 +104,7 @@ void keepalive::check() {
             send_ping();
             return;
         }
-        peer_.drop_link(connection::network_failure, "PingAck did not arrive in time.");
+        peer_.reconnect("PingAck did not arrive in time.");
         return;
     }
     const instant waits_since =
@@ -129,8 +129,7 @@ void keepalive::check_stalled() {
         return since == never ? instant{0} : now - since;
     };
     if (blocked_for(channel::meta) >= limit) {
-        peer_.drop_link(connection::network_failure,
-                        "the peer does not read from the meta connection");
+        peer_.reconnect("the peer does not read from the meta connection");
         return;
     }
     if (blocked_for(channel::data) >= limit) {

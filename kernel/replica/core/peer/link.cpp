@@ -53,7 +53,7 @@ outgoing_packet* link::begin(channel which) {
     }
     outgoing_packet* packet = output(which).take();
     if (packet == nullptr) {
-        peer_.drop_link(connection::network_failure, "too many packets are waiting to be sent");
+        peer_.reconnect("too many packets are waiting to be sent");
     }
     return packet;
 }
@@ -97,7 +97,7 @@ buffer_ref link::copy_of(const_byte_span bytes) {
     buffer_ref copy =
         context_.memory.peer.allocate(static_cast<std::uint32_t>(bytes.empty() ? 1 : bytes.size()));
     if (!copy) {
-        peer_.drop_link(connection::network_failure, "no memory for a packet");
+        peer_.reconnect("no memory for a packet");
         return {};
     }
     if (!bytes.empty()) {

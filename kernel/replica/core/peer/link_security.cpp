@@ -34,8 +34,7 @@ void link_security::options_changed(const options::net_options& before) {
             peer_.sockets.open_link(peer_.net);
         }
     } else if (peer_.handshake.before_parameters()) {
-        peer_.drop_link(connection::network_failure,
-                        "the security settings changed during the handshake");
+        peer_.reconnect("the security settings changed during the handshake");
     } else if (peer_.handshake.peer_compares_security()) {
         const std::uint64_t salt = peer_.context.world.random_number();
         peer_.link.send(channel::data, 0, wire::command::security_notice,

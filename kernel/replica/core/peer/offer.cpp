@@ -85,8 +85,7 @@ std::optional<offer::agreement> offer::received(wire::connection_features theirs
     if (peer_.node_ids && (form_ != needed || withheld_features_ != withheld)) {
         form_ = needed;
         withheld_features_ = withheld;
-        peer_.drop_link(connection::network_failure,
-                        "this peer needs different protocol versions: reconnecting");
+        peer_.reconnect("this peer needs different protocol versions: reconnecting");
         return std::nullopt;
     }
     auto agreed = wire::agree(own(), theirs);

@@ -135,7 +135,7 @@ bool online_verify::ask_next(peer_volume& target) {
 void online_verify::requested(peer_volume& target, const wire::block_request& request) {
     if (request.size_bytes == 0 ||
         request.sector + request.size_bytes / 512 > target.own.size_sectors) {
-        peer_.drop_link(connection::protocol_error, "OV_REQUEST: past the end of the device");
+        peer_.protocol_error("OV_REQUEST: past the end of the device");
         return;
     }
     if (target.run.start_sector == unknown) {
@@ -149,7 +149,7 @@ void online_verify::requested(peer_volume& target, const wire::block_request& re
     }
     peer_request* read = peer_.requests.take(target, peer_request::kind::verify_reply);
     if (read == nullptr) {
-        peer_.drop_link(connection::network_failure, "too many requests of the peer");
+        peer_.reconnect("too many requests of the peer");
         return;
     }
     read->op = disk_request::operation::read;
@@ -237,8 +237,7 @@ void online_verify::reply_received(peer_volume& target, const wire::digest_reque
     peer_request* asked = find_asked(target, reply.block.sector);
     if (asked == nullptr) {
         if (!peer_.link.rules.repeats_runs) {
-            peer_.drop_link(connection::protocol_error,
-                            "OV_REPLY for a block that was not asked for");
+            peer_.protocol_error("OV_REPLY for a block that was not asked for");
         }
         return;
     }
@@ -353,8 +352,7 @@ void online_verify::end(peer_volume& target) {
         target.own.disk->store_bitmap([](bool) {});
     }
     target.reset_run();
-    context_.plane->states.change(target, state_change{}.with(connection::connected),
-                                  state::change_kind::hard);
+    force_state(target, change_to(connection::connected));
     if (found > 0) {
         helpers_.call_for_peer("out-of-sync", target, {});
     }

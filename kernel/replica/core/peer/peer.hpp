@@ -80,7 +80,10 @@ public:
     peer_use use;
     bool is_numbered() const { return link.up && link.rules.has_node_ids(); }
 
+    // After each of these three the nodes connect again.
     void drop_link(state::connection why, std::string_view reason);
+    void reconnect(std::string_view reason) { drop_link(connection::network_failure, reason); }
+    void protocol_error(std::string_view reason) { drop_link(connection::protocol_error, reason); }
     void disconnect_at_once(std::string_view reason, parting how = parting::refused);
     // For messages of a mesh: the host name, or else the node ID.
     std::string label() const;

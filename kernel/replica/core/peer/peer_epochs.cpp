@@ -48,7 +48,7 @@ peer_epoch* peer_epochs::open_epoch() {
     }
     open = pool_.take();
     if (open == nullptr) {
-        peer_.drop_link(connection::protocol_error, "too many barriers");
+        peer_.protocol_error("too many barriers");
         return nullptr;
     }
     open->serial = next_serial_++;
@@ -158,8 +158,7 @@ void peer_epochs::advance() {
         }
         if (oldest->failed) {
             // The peer goes on thinking that we may lack these writes, and resyncs them.
-            peer_.drop_link(connection::network_failure,
-                            "writes of the peer can't be made durable here");
+            peer_.reconnect("writes of the peer can't be made durable here");
             return;
         }
         if (peer_.link.up) {

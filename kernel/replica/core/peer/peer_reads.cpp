@@ -21,7 +21,7 @@ void peer_reads::requested(peer_volume& target, const wire::block_request& reque
     }
     peer_request* read = peer_.requests.take(target, peer_request::kind::read);
     if (read == nullptr) {
-        peer_.drop_link(connection::network_failure, "too many requests of the peer");
+        peer_.reconnect("too many requests of the peer");
         return;
     }
     read->op = disk_request::operation::read;

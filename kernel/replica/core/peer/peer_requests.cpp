@@ -130,10 +130,9 @@ bool peer_requests::check_range(peer_volume& target, command code, std::uint64_t
     if (size % 512 == 0 && end >= sector && end <= capacity) {
         return true;
     }
-    peer_.drop_link(connection::protocol_error,
-                    fmt::format("{}: sector {} + {} bytes is past the end of the device "
-                                "({} sectors)",
-                                wire::name(code), sector, size, capacity));
+    peer_.protocol_error(fmt::format("{}: sector {} + {} bytes is past the end of the device "
+                                     "({} sectors)",
+                                     wire::name(code), sector, size, capacity));
     return false;
 }
 

@@ -41,7 +41,7 @@ void peer_writes::discard_received(peer_volume& target, command code,
     }
     peer_request* write = peer_.requests.take(target, peer_request::kind::write);
     if (write == nullptr) {
-        peer_.drop_link(connection::network_failure, "too many requests of the peer");
+        peer_.reconnect("too many requests of the peer");
         return;
     }
     // Deterministic on both sides: zeros, deallocated where that may be.
@@ -343,9 +343,7 @@ void peer_writes::done(peer_request& write, int error) {
             ++epoch->refused;
         }
     } else if (wants_ack) {
-        const auto connection = target.state.connection;
-        const bool syncing =
-            connection >= connection::sync_source && connection <= connection::paused_sync_t;
+        const bool syncing = is_running(target.state.connection);
         // What was marked since a write of an earlier connection is not settled by it: the Primary
         // may have written there again meanwhile.
         const bool in_sync = syncing && peer_.requests.current(write) &&

@@ -22,7 +22,7 @@ void receiver::malformed(channel which, const error& what) {
         peer_.disconnect_at_once("the peer uses another protocol");
         return;
     }
-    peer_.drop_link(connection::protocol_error, what.what);
+    peer_.protocol_error(what.what);
 }
 
 void receiver::stop() {
@@ -106,8 +106,7 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
         context_.log(log_level::error, *target,
                      "digest mismatch in " + std::string(wire::name(head.code)) + " at sector " +
                          std::to_string(fixed->sector));
-        peer_.drop_link(connection::protocol_error,
-                        "data was damaged on its way (data-integrity-alg)");
+        peer_.protocol_error("data was damaged on its way (data-integrity-alg)");
         return;
     }
     if (target->lacks_it()) {
@@ -248,8 +247,7 @@ void receiver::data_channel(const wire::header& head, const_byte_span payload) {
         return;
     }
     if (!volume_packet(head, *target, payload)) {
-        peer_.drop_link(connection::protocol_error,
-                        std::string(wire::name(head.code)) + " was not expected now");
+        peer_.protocol_error(std::string(wire::name(head.code)) + " was not expected now");
     }
 }
 
@@ -424,8 +422,7 @@ void receiver::acknowledgement(const wire::header& head, peer_volume& target,
         peer_.verify.result_received(target, ack);
         return;
     default:
-        peer_.drop_link(connection::protocol_error,
-                        std::string(wire::name(head.code)) + " was not expected now");
+        peer_.protocol_error(std::string(wire::name(head.code)) + " was not expected now");
     }
 }
 

@@ -19,6 +19,10 @@ bool is_sync_source(state::connection value);
 bool is_sync_target(state::connection value);
 bool is_resync_running(state::connection value); // as either
 
+// A resync or a verify is past its preparation.
+inline bool is_running(state::connection value) {
+    return value >= connection::sync_source && value <= connection::paused_sync_t;
+}
 // By the exit code of before-resync-source, or -target.
 bool handler_allows_resync(int exit_code, bool as_source);
 

@@ -29,12 +29,12 @@ void resync_runner::serve_request(peer_volume& target, const wire::digest_reques
     }
     const std::uint64_t end = request.block.sector + request.block.size_bytes / 512;
     if (request.block.size_bytes == 0 || end > target.own.size_sectors) {
-        peer_.drop_link(connection::protocol_error, "a resync request past the end of the device");
+        peer_.protocol_error("a resync request past the end of the device");
         return;
     }
     peer_request* read = peer_.requests.take(target, peer_request::kind::resync_read);
     if (read == nullptr) {
-        peer_.drop_link(connection::network_failure, "too many requests of the peer");
+        peer_.reconnect("too many requests of the peer");
         return;
     }
     read->op = disk_request::operation::read;

@@ -230,8 +230,7 @@ void resync_runner::reply_received(peer_volume& target, const wire::data_header&
         return; // our disk did not survive the resync
     }
     if (target.run.in_flight == 0 || head.sector + size / 512 > target.own.size_sectors) {
-        peer_.drop_link(connection::protocol_error,
-                        "RS_DATA_REPLY for a block that was not asked for");
+        peer_.protocol_error("RS_DATA_REPLY for a block that was not asked for");
         return;
     }
     if (!give_back_asked(target, head.sector, size)) {
@@ -255,8 +254,7 @@ void resync_runner::deallocated_received(peer_volume& target, const wire::block_
     }
     if (target.run.in_flight == 0 ||
         range.sector + range.size_bytes / 512 > target.own.size_sectors) {
-        peer_.drop_link(connection::protocol_error,
-                        "RS_DEALLOCATED for a block that was not asked for");
+        peer_.protocol_error("RS_DEALLOCATED for a block that was not asked for");
         return;
     }
     if (!give_back_asked(target, range.sector, range.size_bytes)) {
@@ -264,7 +262,7 @@ void resync_runner::deallocated_received(peer_volume& target, const wire::block_
     }
     peer_request* write = peer_.requests.take(target, peer_request::kind::resync_write);
     if (write == nullptr) {
-        peer_.drop_link(connection::network_failure, "too many requests of the peer");
+        peer_.reconnect("too many requests of the peer");
         return;
     }
     target.pace.not_transferred(range.size_bytes / 512);

@@ -82,7 +82,7 @@ bool sent_writes::fits_link(const app_request& write) const {
 void sent_writes::connect_again(const char* why) {
     context_.defer([this, why, serial = peer_.link.serial] {
         if (peer_.link.up && peer_.link.serial == serial) {
-            peer_.drop_link(connection::network_failure, why);
+            peer_.reconnect(why);
         }
     });
 }
@@ -118,8 +118,7 @@ void sent_writes::send(app_request& write, bool own_disk_counts) {
     peer_.congestion.entered(write);
     half.net = net_part::queued;
     half.sent_at = context_.now();
-    const bool resyncing = there.state.connection >= connection::sync_source &&
-                           there.state.connection <= connection::paused_sync_t;
+    const bool resyncing = is_running(there.state.connection);
     half.may_set_in_sync = resyncing;
     // Without a good disk here it is the peer's that counts, whatever the protocol.
     half.ack = wanted_ack_of(resyncing || (!own_disk_counts && peer_.link.rules.has_ack_flags()));

@@ -66,8 +66,7 @@ void sent_writes::acknowledged(volume& target, command code, const wire::block_a
     app_request* write = write_path_.find(ack.block_id);
     if (write == nullptr || write->target != &target || write->sector != ack.sector ||
         !write->is_write() || write->at[peer_.id].of == nullptr) {
-        peer_.drop_link(connection::protocol_error,
-                        std::string(wire::name(code)) + " for a write that is not under way");
+        peer_.protocol_error(std::string(wire::name(code)) + " for a write that is not under way");
         return;
     }
     peer_half& half = write->at[peer_.id];
@@ -261,8 +260,7 @@ void sent_writes::confirmed_stable(const wire::confirm_stable& writes) {
     const app_request* const youngest = write_path_.find(writes.youngest_block_id);
     if (youngest == nullptr || youngest->at[peer_.id].of == nullptr ||
         writes.count > youngest->at[peer_.id].of->writes - youngest->at[peer_.id].of->confirmed) {
-        peer_.drop_link(connection::protocol_error,
-                        "CONFIRM_STABLE for writes that are not under way");
+        peer_.protocol_error("CONFIRM_STABLE for writes that are not under way");
         return;
     }
     youngest->at[peer_.id].of->confirmed += writes.count;

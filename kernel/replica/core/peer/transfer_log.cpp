@@ -238,8 +238,7 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack, const for_
     }
     if (oldest == nullptr || !oldest->barrier_sent || oldest->number != number ||
         oldest->writes - oldest->confirmed != ack.set_size) {
-        peer_.drop_link(
-            connection::protocol_error,
+        peer_.protocol_error(
             fmt::format("BARRIER_ACK {} for {} writes does not fit barrier {} for {} writes",
                         number, ack.set_size, oldest != nullptr ? oldest->number : 0,
                         oldest != nullptr ? oldest->writes : 0));

@@ -63,7 +63,7 @@ outcome connect(peer& remote, const options::net_options& net) {
         }
         if (const auto assigned = each->has_disk() ? assign_bitmap(remote.of(*each)) : result<>{};
             !assigned) {
-            return refused(assigned.error().code, assigned.error().what, assigned.error().remedy);
+            return refused(assigned.error());
         }
     }
     remote.net = net;

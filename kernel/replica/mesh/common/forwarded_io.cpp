@@ -26,7 +26,7 @@ void forwarded_io::request_received(peer_volume& sender, const wire::forward_req
     if (std::cmp_greater_equal(
             std::ranges::count(requests_, &sender.peer, &forwarded_request::sender),
             forward_window)) {
-        sender.peer.drop_link(connection::protocol_error, "the peer forwards too many requests");
+        sender.peer.protocol_error("the peer forwards too many requests");
         return;
     }
     if (spare_.empty()) {

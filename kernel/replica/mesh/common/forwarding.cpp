@@ -119,7 +119,7 @@ void forwarding_queue::drive() {
 void forwarding_queue::fail_all() {
     // The next grant then waits for the end of these requests at the leader.
     if (peer* const leader = leader_of(resource_); leader != nullptr && !sent_.empty()) {
-        leader->drop_link(connection::network_failure, "forwarded requests were given up");
+        leader->reconnect("forwarded requests were given up");
     }
     take_back_sent();
     waiting_.take_if([this](io_request& request) {

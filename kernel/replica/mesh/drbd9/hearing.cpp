@@ -126,7 +126,7 @@ void state_received(peer_volume& there, const wire::state_word& word) {
     peer_volume_facts& known = facts_of(there);
     const state::volume_state said = state::unpack_numbered(word.bits);
     if (!state::well_formed(said)) {
-        from.drop_link(connection::protocol_error, "STATE has a value that does not exist");
+        from.protocol_error("STATE has a value that does not exist");
     } else if (from.is_connected() && !there.connected()) {
         connect_anew(from, "the peer has added a volume");
     } else if (there.connected() && said.role == role::primary && leader_of(from.all) != &from) {

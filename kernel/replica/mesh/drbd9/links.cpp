@@ -54,7 +54,7 @@ bool has_lost_disk(const peer_volume& there) {
 
 void propose_parting(peer& other) {
     machinery& all = other.all;
-    auto wanted = state_change{}.with(connection::disconnecting);
+    auto wanted = change_to(connection::disconnecting);
     const bool outdates_peer =
         is_primary(all) && mesh::disconnect_outdates(other) && !other.any_volume(has_lost_disk);
     const bool outdates_self = leader_of(all) == &other && mesh::leaves_outdated(all);

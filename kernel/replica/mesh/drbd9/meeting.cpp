@@ -283,8 +283,7 @@ void drive_meeting(peer& other) {
         transaction made;
         give_meaning(other, made);
         begin_comparing(other);
-        propose(all, &other,
-                state_change{}.with(connection::wf_report_params).with(all.common.role),
+        propose(all, &other, change_to(connection::wf_report_params).with(all.common.role),
                 std::move(made));
     } else if (known.stage == stage::compares && !known.has_spoken) {
         speak(other);

@@ -112,7 +112,7 @@ void propose_promotion(machinery& all) {
                                 result == vote::yes ? verdict::success : verdict::refused_by_peer);
         }
     };
-    propose(all, nullptr, state_change{}.with(role::primary), std::move(made));
+    propose(all, nullptr, change_to(role::primary), std::move(made));
 }
 
 wire::roster next_roster(volume& target) {

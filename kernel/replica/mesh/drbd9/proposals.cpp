@@ -121,8 +121,7 @@ bool propose_verify(peer_volume& there, const on_outcome& done) {
             done(result == vote::yes ? outcome{} : outcome_of(refusal));
         });
     };
-    propose(there.peer.all, &there.peer, state_change{}.with(connection::verify_s),
-            std::move(made));
+    propose(there.peer.all, &there.peer, change_to(connection::verify_s), std::move(made));
     return true;
 }
 
