@@ -143,4 +143,31 @@ verdict request_state(auto& part, const state_change& wanted) {
     return context_of(part).plane->states.change(part, wanted, state::change_kind::soft);
 }
 
+template <class Then>
+auto volume::while_present(Then then) const {
+    return [&resource = context, which = number, then](auto... results) {
+        if (volume* const found = resource.find(which)) {
+            then(*found, results...);
+        }
+    };
+}
+template <class Then>
+auto peer_volume::while_present(Then then) const {
+    return own.while_present([&remote = peer, then](volume& found, auto... results) {
+        then(remote.of(found), results...);
+    });
+}
+template <class Then>
+auto peer_volume::while_connected(Then then) const {
+    return peer.while_connected(while_present(then));
+}
+template <class Then>
+auto peer_volume::in_this_run(Then then) const {
+    return while_connected([run_id = syncs_ended, then](peer_volume& found, auto... results) {
+        if (found.own.disk != nullptr && found.syncs_ended == run_id) {
+            then(found, results...);
+        }
+    });
+}
+
 } // namespace lockstep::replica

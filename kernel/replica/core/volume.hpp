@@ -113,6 +113,11 @@ struct volume {
     std::vector<std::unique_ptr<peer_volume>> peer_volumes;
     std::vector<peer_volume*> at; // the same, by peer_id
 
+    // Wraps a callback that may outlive the volume. `then` gets it as its first argument, or is not
+    // called.
+    template <class Then>
+    auto while_present(Then then) const;
+
     bool has_disk(state::disk least = state::disk::inconsistent) const {
         return disk != nullptr && state.disk >= least;
     }

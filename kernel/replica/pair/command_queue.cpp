@@ -403,20 +403,18 @@ void command_queue::answer_when_stored(volume_number number, bool is_connection,
         answer(number, is_connection, result);
         return;
     }
-    pair_of(all_).generations.store_all([this, number, is_connection, result, after_demotion,
-                                         serial = peer_of(all_).link.serial](bool stored) {
-        if (!peer_of(all_).link.up || peer_of(all_).link.serial != serial) {
-            return;
-        }
-        if (!stored && peer_of(all_).common.connection == connection::tear_down) {
-            // For a peer that is lost it asks fence-peer.
-            peer_of(all_).sent.connect_again("our disk could not store that it is Outdated");
-        } else if (!stored && after_demotion) {
-            peer_of(all_).sent.connect_again("our disk was lost before the peer could be promoted");
-        } else {
-            answer(number, is_connection, result);
-        }
-    });
+    pair_of(all_).generations.store_all(peer_of(all_).while_connected(
+        [this, number, is_connection, result, after_demotion](bool stored) {
+            if (!stored && peer_of(all_).common.connection == connection::tear_down) {
+                // For a peer that is lost it asks fence-peer.
+                peer_of(all_).sent.connect_again("our disk could not store that it is Outdated");
+            } else if (!stored && after_demotion) {
+                peer_of(all_).sent.connect_again(
+                    "our disk was lost before the peer could be promoted");
+            } else {
+                answer(number, is_connection, result);
+            }
+        }));
 }
 
 void command_queue::request_received(volume& target, const wire::state_request& request) {

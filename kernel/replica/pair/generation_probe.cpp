@@ -23,11 +23,8 @@ bool generation_probe::holds_up(peer_volume& target) {
     }
     if (is_due_) {
         // Behind the STATE that tells of the disk.
-        target.peer.context.defer([&other = target.peer, number = target.number] {
-            if (peer_volume* const found = other.find(number)) {
-                notes(*found).probe.send(*found);
-            }
-        });
+        target.peer.context.defer(
+            target.while_present([](peer_volume& found) { notes(found).probe.send(found); }));
     }
     return is_due_ || unanswered_ > 0;
 }
@@ -40,11 +37,8 @@ void generation_probe::send(peer_volume& target) {
             return;
         }
         // The source ends the resync only when it has had all our answers.
-        target.peer.keepalive.ping([&other = target.peer, number = target.number](bool is_up) {
-            if (peer_volume* const found = other.find(number); found != nullptr && is_up) {
-                read_block(*found);
-            }
-        });
+        target.peer.keepalive.ping(
+            target.while_connected([](peer_volume& found, bool) { read_block(found); }));
     }
 }
 

@@ -184,12 +184,12 @@ void generations::begin(volume& target, const state::generation& next) {
     all_.log(log_level::info, target,
              fmt::format("new current UUID {}", state::text(own.generation()).view()));
     store(target, [](bool) {});
-    all_.defer([&all = all_, number = target.number] {
+    all_.defer(target.while_present([](const volume& found) {
         // By then the state change that began this generation has marked the unanswered writes.
-        if (const volume* found = all.find(number); found != nullptr && found->disk != nullptr) {
-            found->disk->empty_log_if_unchanged();
+        if (found.disk != nullptr) {
+            found.disk->empty_log_if_unchanged();
         }
-    });
+    }));
     if (at_peer(target).connected()) {
         pair_of(all_).states.send_uuids(at_peer(target));
     }
@@ -205,22 +205,22 @@ void generations::make_due() {
 
 void generations::store(volume& target, std::function<void(bool)> done) {
     ++notes(target).generation_stores;
-    const volume_number number = target.number;
-    target.disk->store_superblock([this, number, done = std::move(done)](bool stored) {
-        if (volume* found = all_.find(number)) {
-            --notes(*found).generation_stores;
-            found->retry_overlaps |= !found->peer_waiting_overlap.empty(); // a generation_probe
-            if (stored && notes(*found).generation_stores == 0 &&
-                notes(*found).unstored.current != 0) {
-                if (state::identity(notes(*found).effective_generation) ==
-                    state::identity(notes(*found).unstored.before.current)) {
-                    notes(*found).effective_generation =
-                        notes(*found).unstored.current; // with its last breath
-                }
-                notes(*found).unstored.current = 0;
+    const auto note_end = target.while_present([this](volume& found, bool stored) {
+        pair::volume_facts& own = notes(found);
+        --own.generation_stores;
+        found.retry_overlaps |= !found.peer_waiting_overlap.empty(); // a generation_probe
+        if (stored && own.generation_stores == 0 && own.unstored.current != 0) {
+            if (state::identity(own.effective_generation) ==
+                state::identity(own.unstored.before.current)) {
+                own.effective_generation =
+                    own.unstored.current; // the disk was lost after the store
             }
-            all_.writes.gate_moved();
+            own.unstored.current = 0;
         }
+        all_.writes.gate_moved();
+    });
+    target.disk->store_superblock([note_end, done = std::move(done)](bool stored) {
+        note_end(stored);
         done(stored);
     });
 }

@@ -186,16 +186,13 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
     if (in_full_sync && pair_of(all_).commands.asks_for_sync(target.own)) {
         // The peer has agreed to our wish, and its answer comes by the other channel: this is no
         // sync that we have to compare anything for.
-        pair_of(all_).commands.when_answered([this, word, number = target.own.number,
-                                              serial = peer_.link.serial,
-                                              count = notes(target).states_received] {
-            peer_volume* const found = peer_.find(number);
-            if (found != nullptr && peer_.link.up && peer_.link.serial == serial &&
-                notes(*found).states_received == count) {
-                marker("state-overtakes-answer");
-                state_received(*found, word);
-            }
-        });
+        pair_of(all_).commands.when_answered(target.while_connected(
+            [this, word, count = notes(target).states_received](peer_volume& found) {
+                if (notes(found).states_received == count) {
+                    marker("state-overtakes-answer");
+                    state_received(found, word);
+                }
+            }));
         return;
     }
     if (target.state.connection == connection::wf_sync_uuid && there == connection::connected &&
@@ -393,37 +390,14 @@ void volume_handshake::mark_all(peer_volume& target, const state::peer_state_fac
         own.set_generation(state::ahead_of_peer(state::finish_sync_source(own.generation()),
                                                 all_.world.random_number()));
     }
-    own.set_flags(own.super.flags | format::md_flag::full_sync);
-    own.bits.set_all();
-    own.bits.mark_all_dirty();
-    const volume_number number = target.number;
-    const std::uint64_t serial = peer_.link.serial;
-    const auto same_link = [this, serial] { return peer_.link.up && peer_.link.serial == serial; };
-    const auto go_on = [this, number, same_link] {
-        if (same_link()) {
-            peer_.link.end_pause(number);
+    const auto go_on = [this, number = target.number, facts, decided](bool stored) {
+        if (stored) {
+            finish_state(*peer_.find(number), facts, state::look_at_peer_state(facts), decided);
         }
+        peer_.link.end_pause(number);
     };
-    peer_.link.pause_data(number);
-    own.store_superblock([this, number, facts, decided, same_link, go_on](bool) {
-        peer_volume* found = peer_.find(number);
-        if (found == nullptr || found->own.disk == nullptr) {
-            go_on();
-            return;
-        }
-        found->own.disk->store_bitmap(
-            [this, number, facts, decided, same_link, go_on](bool stored) {
-                peer_volume* again = peer_.find(number);
-                if (again != nullptr && again->own.disk != nullptr && stored) {
-                    again->own.disk->set_flags(again->own.disk->super.flags &
-                                               ~format::md_flag::full_sync);
-                    if (same_link()) {
-                        finish_state(*again, facts, state::look_at_peer_state(facts), decided);
-                    }
-                }
-                go_on();
-            });
-    });
+    peer_.link.pause_data(target.number);
+    store_full_sync(target.own, peer_.while_connected(go_on));
 }
 
 // A change of role waits for the end of a handshake, since the peer decides by the role that it was

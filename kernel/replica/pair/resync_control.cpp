@@ -32,6 +32,28 @@ void resync_control::hold_requests(peer_volume& target, bool holds) {
     }
 }
 
+void store_full_sync(volume& target, const on_stored& done) {
+    target.disk->set_flags(target.disk->super.flags | format::md_flag::full_sync);
+    const auto disk_of = [&all = target.context, number = target.number] {
+        const volume* const found = all.find(number);
+        return found != nullptr ? found->disk.get() : nullptr;
+    };
+    target.disk->bits.set_all();
+    target.disk->bits.mark_all_dirty();
+    target.disk->store_superblock([disk_of, done](bool) {
+        if (disk_of() == nullptr) {
+            done(false);
+            return;
+        }
+        disk_of()->store_bitmap([disk_of, done](bool stored) {
+            if (local_disk* const own = stored ? disk_of() : nullptr) {
+                own->set_flags(own->super.flags & ~format::md_flag::full_sync);
+            }
+            done(stored && disk_of() != nullptr);
+        });
+    });
+}
+
 void resync_control::prepare_full_sync(peer_volume& target, bool as_source) {
     if (target.own.disk == nullptr) {
         return;
@@ -39,31 +61,14 @@ void resync_control::prepare_full_sync(peer_volume& target, bool as_source) {
     local_disk& own = *target.own.disk;
     notes(target).marked_by_command = as_source && target.own.state.role != role::primary &&
                                       own.generation().bitmap == 0 && own.bits.weight() == 0;
-    own.set_flags(own.super.flags | format::md_flag::full_sync);
-    own.bits.set_all();
-    own.bits.mark_all_dirty();
-    const run_id run = peer_.resync.this_run(target);
-    own.store_superblock([this, run, as_source](bool) {
-        peer_volume* found = peer_.find(run.number);
-        if (found == nullptr || found->own.disk == nullptr) {
-            return;
+    store_full_sync(target.own, target.in_this_run([this, as_source](peer_volume& found,
+                                                                     bool stored) {
+        if (stored && as_source && found.state.connection == connection::starting_sync_s) {
+            start_source(found);
+        } else if (stored && !as_source && found.state.connection == connection::starting_sync_t) {
+            force_state(found, change_to(connection::wf_sync_uuid));
         }
-        found->own.disk->store_bitmap([this, run, as_source](bool stored) {
-            peer_volume* again = peer_.find(run.number);
-            if (!stored || again == nullptr || again->own.disk == nullptr) {
-                return;
-            }
-            again->own.disk->set_flags(again->own.disk->super.flags & ~format::md_flag::full_sync);
-            if (peer_.resync.still(run) == nullptr) {
-                return;
-            }
-            if (as_source && again->state.connection == connection::starting_sync_s) {
-                start_source(*again);
-            } else if (!as_source && again->state.connection == connection::starting_sync_t) {
-                force_state(*again, change_to(connection::wf_sync_uuid));
-            }
-        });
-    });
+    }));
 }
 
 void resync_control::start_source(peer_volume& target) {
@@ -72,66 +77,70 @@ void resync_control::start_source(peer_volume& target) {
     }
     target.reset_run();
     target.run.helper_running = true;
-    const run_id run = peer_.resync.this_run(target);
     hold_requests(target, target.state.connection != connection::ahead);
-    all_.helpers.call_for_volume("before-resync-source", target.own, [this, run](int code) {
-        pair_of(all_).commands.when_answered([this, run, code] { begin_source(run, code); });
-    });
+    all_.helpers.call_for_volume("before-resync-source", target.own,
+                                 target.in_this_run([this](peer_volume& found, int code) {
+                                     begin_source_when_answered(found, code);
+                                 }));
 }
 
-void resync_control::begin_source(const run_id& run, int code) {
-    peer_volume* found = peer_.resync.still(run);
-    if (found == nullptr || !found->run.helper_running) {
+void resync_control::begin_source_when_answered(peer_volume& target, int code) {
+    pair_of(all_).commands.when_answered(
+        target.in_this_run([this, code](peer_volume& found) { begin_source(found, code); }));
+}
+
+void resync_control::begin_source(peer_volume& target, int code) {
+    if (!target.run.helper_running) {
         return;
     }
     // The target takes our generation. If we lost that, its Inconsistent disk would be the newer
     // one.
-    if (peer_.is_numbered() && notes(found->own).unstored.current != 0) {
+    if (peer_.is_numbered() && notes(target.own).unstored.current != 0) {
         marker("generation-unstored-at-resync");
-        pair_of(all_).generations.store(found->own, [this, run, code](bool stored) {
-            if (stored) {
-                pair_of(all_).commands.when_answered(
-                    [this, run, code] { begin_source(run, code); });
-            }
-        });
+        pair_of(all_).generations.store(
+            target.own, target.in_this_run([this, code](peer_volume& found, bool stored) {
+                if (stored) {
+                    begin_source_when_answered(found, code);
+                }
+            }));
         return;
     }
-    found->run.helper_running = false;
+    target.run.helper_running = false;
     if (!handler_allows_resync(code, true)) {
         peer_.disconnect_at_once(fmt::format("before-resync-source handler returned {}", code));
         return;
     }
-    if (found->own.state.disk == disk::inconsistent) {
+    if (target.own.state.disk == disk::inconsistent) {
         // As source it would be UpToDate, and overwrite what only the peer has.
         peer_.reconnect(
             "the local disk had an I/O error before its resync: reconnecting to compare the disks");
         return;
     }
-    const bool unannounced = found->state.connection == connection::connected;
-    if (unannounced && found->state.peer_disk != disk::up_to_date &&
+    const bool unannounced = target.state.connection == connection::connected;
+    if (unannounced && target.state.peer_disk != disk::up_to_date &&
         peer_.handshake.peer_is_lockstep()) {
         peer_.reconnect(
             "the peer has missed writes since the device grew: reconnecting to compare the disks");
         return;
     }
     const auto judged =
-        request_state(*found, change_to(connection::sync_source).with_peer(disk::inconsistent));
+        request_state(target, change_to(connection::sync_source).with_peer(disk::inconsistent));
     if (judged < verdict::success) {
         peer_.protocol_error(state::text(judged));
         return;
     }
-    all_.checkpoints.note_full_resync(*found);
-    peer_.resync.started(*found);
-    run_notes(*found).unannounced = unannounced;
+    all_.checkpoints.note_full_resync(target);
+    peer_.resync.started(target);
+    run_notes(target).unannounced = unannounced;
     // Our STATE makes the peer Inconsistent, even if our disk fails before the peer has read it.
-    notes(*found).is_behind |= unannounced && peer_.is_numbered();
-    hold_requests(*found, false);
-    if (local_disk& own = *found->own.disk; peer_.is_numbered() && own.generation().bitmap == 0) {
+    notes(target).is_behind |= unannounced && peer_.is_numbered();
+    hold_requests(target, false);
+    if (local_disk& own = *target.own.disk; peer_.is_numbered() && own.generation().bitmap == 0) {
         own.set_generation(state::ahead_of_peer(own.generation(), all_.world.random_number()));
-        pair_of(all_).generations.store(found->own, [](bool) {});
+        pair_of(all_).generations.store(target.own, [](bool) {});
     }
     if (peer_.link.rules.version < 96) {
-        send_sync_uuid(*found);
+        send_sync_uuid(target);
     }
 }
 
@@ -150,13 +159,13 @@ void resync_control::send_sync_uuid(peer_volume& target) {
     target.own.disk->set_sync_unbroken(is_sync_source(target.state.connection));
     all_.log(log_level::info, target,
              fmt::format("updated sync UUID {}", state::text(start.own).view()));
-    const run_id run = peer_.resync.this_run(target);
-    pair_of(all_).generations.store(target.own, [this, run, uuid = start.sync_uuid](bool stored) {
-        if (stored && peer_.resync.still(run) != nullptr) {
-            peer_.link.send(channel::data, run.number, wire::command::sync_uuid,
-                            wire::sync_uuid{uuid});
-        }
-    });
+    pair_of(all_).generations.store(
+        target.own, target.in_this_run([uuid = start.sync_uuid](peer_volume& found, bool stored) {
+            if (stored) {
+                found.peer.link.send(channel::data, found.number, wire::command::sync_uuid,
+                                     wire::sync_uuid{uuid});
+            }
+        }));
 }
 
 void resync_control::sync_uuid_received(peer_volume& target, std::uint64_t sync_uuid) {
@@ -175,12 +184,8 @@ void resync_control::sync_uuid_received(peer_volume& target, std::uint64_t sync_
     }
     if (pair_of(all_).commands.asks_for_sync(target.own)) {
         // The peer has agreed already: its answer comes by the other channel.
-        pair_of(all_).commands.when_answered(
-            [this, run = peer_.resync.this_run(target), sync_uuid] {
-                if (peer_volume* found = peer_.resync.still(run)) {
-                    sync_uuid_received(*found, sync_uuid);
-                }
-            });
+        pair_of(all_).commands.when_answered(target.in_this_run(
+            [this, sync_uuid](peer_volume& found) { sync_uuid_received(found, sync_uuid); }));
         return;
     }
     const bool waited_for = target.state.connection == connection::wf_sync_uuid ||
@@ -200,21 +205,17 @@ void resync_control::sync_uuid_received(peer_volume& target, std::uint64_t sync_
     }
     target.reset_run();
     target.run.helper_running = true;
-    const run_id run = peer_.resync.this_run(target);
-    all_.helpers.call_for_volume(
-        "before-resync-target", target.own, [this, run, sync_uuid](int code) {
-            peer_volume* found = peer_.resync.still(run);
-            if (found == nullptr || !found->run.helper_running) {
-                return;
-            }
-            found->run.helper_running = false;
-            if (!handler_allows_resync(code, false)) {
-                peer_.disconnect_at_once(fmt::format(
-                    "before-resync-target handler returned {}, dropping connection.", code));
-                return;
-            }
-            start_target(*found, sync_uuid);
-        });
+    const auto handler_ended = [this, sync_uuid](peer_volume& found, int code) {
+        if (!std::exchange(found.run.helper_running, false)) {
+            return;
+        }
+        handler_allows_resync(code, false)
+            ? start_target(found, sync_uuid)
+            : peer_.disconnect_at_once(fmt::format(
+                  "before-resync-target handler returned {}, dropping connection.", code));
+    };
+    all_.helpers.call_for_volume("before-resync-target", target.own,
+                                 target.in_this_run(handler_ended));
 }
 
 void resync_control::start_target(peer_volume& target, std::uint64_t sync_uuid) {
@@ -233,21 +234,16 @@ void resync_control::start_target(peer_volume& target, std::uint64_t sync_uuid) 
     }
     all_.checkpoints.note_full_resync(target);
     peer_.resync.started(target);
-    const run_id run = peer_.resync.this_run(target);
     target.run.helper_running = true;
     // The source forgets a bit when it is told that the block is written, which is not yet durable:
     // until it is, our own bitmap has to know, so what the exchange has marked is stored first.
     target.run.stored_sets = target.bits().sets();
-    target.own.disk->store_bitmap([this, run](bool) {
-        if (peer_volume* found = peer_.resync.still(run)) {
-            found->own.disk->store_superblock([this, run](bool) {
-                if (peer_volume* again = peer_.resync.still(run)) {
-                    again->run.helper_running = false;
-                    peer_.resync.tick(*again);
-                }
-            });
-        }
-    });
+    target.own.disk->store_bitmap(target.in_this_run([](peer_volume& found, bool) {
+        found.own.disk->store_superblock(found.in_this_run([](peer_volume& again, bool) {
+            again.run.helper_running = false;
+            again.peer.resync.tick(again);
+        }));
+    }));
 }
 
 // It has said that it has all, and says it no second time; our disk is lost before our own end.
@@ -258,15 +254,13 @@ void resync_control::believe_target(peer_volume& target) {
                      state::finish_sync_source(target.own.disk->generation()))) {
         notes(target.own).effective_generation = notes(target).uuids->current;
     }
-    all_.defer([this, number = target.number, serial = peer_.link.serial] {
-        peer_volume* found = peer_.find(number);
-        if (found != nullptr && peer_.link.serial == serial &&
-            found->state.connection == connection::connected &&
-            found->state.peer_disk == disk::inconsistent) {
-            notes(*found).is_behind = false;
-            force_state(*found, state_change{}.with_peer(disk::up_to_date));
+    all_.defer(target.while_connected([](peer_volume& found) {
+        if (found.state.connection == connection::connected &&
+            found.state.peer_disk == disk::inconsistent) {
+            notes(found).is_behind = false;
+            force_state(found, state_change{}.with_peer(disk::up_to_date));
         }
-    });
+    }));
 }
 
 // A block that nothing here is about to settle the target does not know of: it had refused a write
@@ -300,11 +294,9 @@ void resync_control::target_gave_up(peer_volume& target) {
 }
 
 void resync_control::connect_anew(peer_volume& target) {
-    all_.defer([this, run = peer_.resync.this_run(target)] {
-        if (peer_.resync.still(run) != nullptr) {
-            peer_.reconnect("the peer has ended the resync, and still lacks some blocks");
-        }
-    });
+    all_.defer(target.in_this_run([this](peer_volume&) {
+        peer_.reconnect("the peer has ended the resync, and still lacks some blocks");
+    }));
 }
 
 void resync_control::overtaken(peer_volume& target) {
@@ -374,62 +366,51 @@ void resync_control::finished(peer_volume& target) {
     const bool is_spoiled = complete && run_notes(target).own_error && own.bits.weight() > 0;
     target.reset_run();
     target.run.finishing = was_target; // until it is stored
-    const run_id run = peer_.resync.this_run(target);
-    const auto take = [this, run, wanted, was_target, complete, is_spoiled, go_on] {
-        peer_volume* found = peer_.resync.still(run);
-        if (found == nullptr || !is_resync_running(found->state.connection)) {
+    const auto take = [this, wanted, was_target, complete, is_spoiled, go_on](peer_volume& found,
+                                                                              bool stored) {
+        if (!stored || !is_resync_running(found.state.connection)) {
             return;
         }
-        if (was_target && complete && found->bits().weight() > 0) {
-            go_on(*found); // likewise
+        if (was_target && complete && found.bits().weight() > 0) {
+            go_on(found); // likewise
             return;
         }
-        found->reset_run();
-        force_state(*found, wanted);
+        found.reset_run();
+        force_state(found, wanted);
         if (was_target) {
-            all_.helpers.call_for_volume("after-resync-target", found->own, {});
+            all_.helpers.call_for_volume("after-resync-target", found.own, {});
         } else if (is_spoiled) {
-            force_state(*found, change_to(disk::inconsistent));
+            force_state(found, change_to(disk::inconsistent));
         } else if (complete) {
             pair_of(all_).fencing.resync_finished();
         }
     };
     if (!was_target) {
-        take();
+        target.in_this_run(take)(true);
         return;
     }
     // What was copied is durable before the metadata says that this disk is good, and that before
     // the peer hears it: it may give up its own copy at once.
-    own.store_bitmap([this, run, take, complete](bool stored) {
-        peer_volume* found = peer_.resync.still(run);
-        if (!stored || found == nullptr) {
+    own.store_bitmap(target.in_this_run([take, complete](peer_volume& found, bool stored) {
+        if (!stored) {
             return;
         }
-        if (complete && found->bits().weight() == 0) {
+        if (complete && found.bits().weight() == 0) {
             // A good disk that still tells of an old crash could be the source after the next.
-            found->own.disk->set_flags((found->own.disk->super.flags | flags_of_good_disk) &
-                                       ~format::md_flag::crashed_primary);
+            found.own.disk->set_flags((found.own.disk->super.flags | flags_of_good_disk) &
+                                      ~format::md_flag::crashed_primary);
         }
-        found->own.disk->store_superblock([take](bool done) {
-            if (done) {
-                take();
-            }
-        });
-    });
+        found.own.disk->store_superblock(found.in_this_run(take));
+    }));
 }
 
 void resync_control::all_copied(peer_volume& target) {
-    const run_id run = peer_.resync.this_run(target);
-    peer_.keepalive.ping([this, run](bool answered) {
-        peer_volume* found = peer_.resync.still(run);
-        if (found == nullptr || !found->run.finishing) {
-            return;
+    peer_.keepalive.ping(target.in_this_run([this](peer_volume& found, bool answered) {
+        if (std::exchange(found.run.finishing, false) && answered &&
+            is_resync_running(found.state.connection)) {
+            finished(found);
         }
-        found->run.finishing = false;
-        if (answered && is_resync_running(found->state.connection)) {
-            finished(*found);
-        }
-    });
+    }));
 }
 
 void resync_control::at_change(peer_volume& target, const state::volume_state& before,
@@ -443,13 +424,11 @@ void resync_control::at_change(peer_volume& target, const state::volume_state& b
         hold_requests(target, true);
     }
     if (after.connection == connection::wf_sync_uuid && notes(target).early_sync_uuid) {
-        all_.defer([this, number = target.number] {
-            peer_volume* found = peer_.find(number);
-            if (found != nullptr && notes(*found).early_sync_uuid) {
-                sync_uuid_received(*found,
-                                   *std::exchange(notes(*found).early_sync_uuid, std::nullopt));
+        all_.defer(target.while_present([this](peer_volume& found) {
+            if (const auto uuid = std::exchange(notes(found).early_sync_uuid, std::nullopt)) {
+                sync_uuid_received(found, *uuid);
             }
-        });
+        }));
     }
 }
 

@@ -13,6 +13,9 @@
 
 namespace lockstep::replica {
 
+// Sets and stores all bits. Until that has ended, a crash leaves the flag FULL_SYNC behind.
+void store_full_sync(volume& target, const std::function<void(bool)>& done);
+
 class resync_control {
 public:
     explicit resync_control(peer& with);
@@ -35,9 +38,8 @@ public:
                    const state::volume_state& after);
 
 private:
-    using run_id = resync_runner::run_id;
-
-    void begin_source(const run_id& run, int code);
+    void begin_source(peer_volume& target, int code);
+    void begin_source_when_answered(peer_volume& target, int code);
     void start_target(peer_volume& target, std::uint64_t sync_uuid);
     void believe_target(peer_volume& target);
     void connect_anew(peer_volume& target);

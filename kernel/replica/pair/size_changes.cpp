@@ -124,13 +124,8 @@ bool size_changes::may_grow(const peer_volume& target) const {
 // What a resize or a new SIZES starts from: the devices as they are now.
 void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
     if (target.own.move != nullptr) {
-        target.own.move->afterwards = [this, sizes, number = target.number,
-                                       serial = peer_of(all_).link.serial] {
-            volume* const found = all_.find(number);
-            if (found != nullptr && peer_of(all_).link.up && peer_of(all_).link.serial == serial) {
-                received(at_peer(*found), sizes);
-            }
-        };
+        target.own.move->afterwards =
+            target.while_connected([this, sizes](peer_volume& found) { received(found, sizes); });
         all_.moves.stop_reading(target.own);
         return;
     }

@@ -227,12 +227,8 @@ void state_changes::apply(std::vector<moved>& together) {
         }
         log_change(at_peer(*each.target), each.before, each.after);
         at_change(*each.target, each.before, each.after);
-        const volume_number number = each.target->number;
-        all_.defer([this, number, before = each.before, after = each.after] {
-            if (volume* found = all_.find(number)) {
-                after_change(*found, before, after);
-            }
-        });
+        all_.defer(each.target->while_present(
+            [this, each](volume& found) { after_change(found, each.before, each.after); }));
     }
     all_.defer([this] {
         if (const char* const broken = pair::broken_local_invariant(all_)) {

@@ -18,12 +18,10 @@ void tell_what_was_refused(const app_request& write, peer& other) {
     if (!is_source || !other.handshake.peer_is_lockstep()) {
         return;
     }
-    other.all.defer([&other, serial = other.link.serial, number = write.target->number,
-                     range = wire::block_range{write.sector, write.size, 0}] {
-        if (other.link.up && other.link.serial == serial) {
-            other.link.send(channel::data, number, wire::command::out_of_sync, range);
-        }
-    });
+    other.all.defer(other.while_connected([&other, number = write.target->number,
+                                           range = wire::block_range{write.sector, write.size, 0}] {
+        other.link.send(channel::data, number, wire::command::out_of_sync, range);
+    }));
 }
 
 void check_congestion(peer_volume& target) {

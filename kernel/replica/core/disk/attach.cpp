@@ -293,42 +293,27 @@ void disk_management::bitmap_loaded(volume& target) {
     own.mark_superblock();
     // The bitmap and the log are good before the superblock says where they end. The attach may be
     // over when something is stored.
-    const auto stored_then = [this, number = target.number](auto next) {
-        return [this, number, next](bool stored) {
-            volume* found = context_.find(number);
-            if (found == nullptr || found->attaching == nullptr) {
-                return;
+    const auto stored_then = [this](const volume& of, auto next) {
+        return of.while_present([this, next](volume& found, bool stored) {
+            if (found.attaching != nullptr) {
+                stored ? next(found)
+                       : give_up_attach(found,
+                                        "IO error(s) occurred during initial access to meta-data");
             }
-            if (!stored) {
-                metadata_stored(*found, false);
-                return;
-            }
-            next(*found);
-        };
+        });
     };
-    const auto superblock = stored_then([this, stored_then](volume& found) {
+    const auto superblock = stored_then(target, [this, stored_then](volume& found) {
         found.disk->hold_superblock(false);
         found.disk->store_superblock(
-            stored_then([this](volume& again) { metadata_stored(again, true); }));
+            stored_then(found, [this](volume& again) { finish_attach(again); }));
     });
     if (!job.layout_changed) {
         own.store_bitmap(superblock);
         return;
     }
     own.bits.mark_all_dirty();
-    own.store_bitmap(
-        stored_then([superblock](volume& found) { found.disk->initialise_log(superblock); }));
-}
-
-void disk_management::metadata_stored(volume& target, bool stored) {
-    if (!stored) {
-        fail_attach(target, {"IO error(s) occurred during initial access to meta-data",
-                             {},
-                             "look at the kernel's log for the backing device",
-                             format::attach_error::md_io});
-        return;
-    }
-    finish_attach(target);
+    own.store_bitmap(stored_then(
+        target, [superblock](volume& found) { found.disk->initialise_log(superblock); }));
 }
 
 void disk_management::finish_attach(volume& target) {

@@ -82,7 +82,6 @@ void disk_management::detach(volume& target, bool force, on_outcome done) {
         done(nothing);
         return;
     }
-    const volume_number number = target.number;
     // Released at the end of the event at the earliest: first come the consequences of Failed, by
     // which whoever waits for the disk goes on without it.
     const auto wait_released = [done](volume& failing) {
@@ -107,17 +106,13 @@ void disk_management::detach(volume& target, bool force, on_outcome done) {
             peer_writes::disk_given_up(target);
         }
         // Behind what the change itself has put off: whoever uses the disk lets go of it first.
-        context_.defer([this, number, wait_released] {
-            if (volume* found = context_.find(number)) {
-                wait_released(*found);
-            }
-        });
+        context_.defer(target.while_present(wait_released));
         return;
     }
     context_.plane->disks.detach(
-        target, [this, number, done, wait_released](const outcome& result) {
+        target, [this, number = target.number, done, wait_released](const outcome& result) {
             volume* const found = context_.find(number);
-            result.ok&& found != nullptr ? wait_released(*found) : done(result);
+            found != nullptr&& result.ok ? wait_released(*found) : done(result);
         });
 }
 
@@ -140,14 +135,13 @@ void disk_management::disk_failed(volume& target) {
     }
     // Before the peer is told; whatever the handler says, the disk goes.
     target.failing_handler = true;
-    const volume_number number = target.number;
-    helpers_.call_for_volume("local-io-error", target, [this, number](int) {
-        if (volume* found = context_.find(number); found != nullptr && found->failing_handler) {
-            found->failing_handler = false;
-            store_before_detach(*found);
-            write_path_.state_moved(*found); // go() held them back
-        }
-    });
+    helpers_.call_for_volume("local-io-error", target,
+                             target.while_present([this](volume& found, int) {
+                                 if (std::exchange(found.failing_handler, false)) {
+                                     store_before_detach(found);
+                                     write_path_.state_moved(found); // go() held them back
+                                 }
+                             }));
 }
 
 void disk_management::store_before_detach(volume& target) {
@@ -162,24 +156,20 @@ void disk_management::store_before_detach(volume& target) {
         return;
     }
     // The last chance to store what is known: bits that were set stay set.
-    const volume_number number = target.number;
     target.storing_last = true;
-    target.disk->store_bitmap([this, number](bool stored) {
-        volume* found = context_.find(number);
-        if (found == nullptr || found->disk == nullptr) {
+    target.disk->store_bitmap(target.while_present([this](volume& found, bool stored) {
+        if (found.disk == nullptr) {
             return;
         }
         if (!stored) {
             // What the bitmap on disk says is too little: nothing less than everything will do.
-            found->disk->set_flags(found->disk->super.flags | format::md_flag::full_sync);
+            found.disk->set_flags(found.disk->super.flags | format::md_flag::full_sync);
         }
-        found->disk->store_superblock([this, number](bool) {
-            if (volume* again = context_.find(number)) {
-                again->storing_last = false;
-                maybe_release(*again);
-            }
-        });
-    });
+        found.disk->store_superblock(found.while_present([this](volume& again, bool) {
+            again.storing_last = false;
+            maybe_release(again);
+        }));
+    }));
 }
 
 void disk_management::maybe_release(volume& target) {

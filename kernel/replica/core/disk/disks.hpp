@@ -63,7 +63,6 @@ private:
     void read_bitmap(volume& target);
     void bitmap_chunk_read(volume& target, int error);
     void bitmap_loaded(volume& target);
-    void metadata_stored(volume& target, bool stored);
     void finish_attach(volume& target);
     void store_before_detach(volume& target);
 

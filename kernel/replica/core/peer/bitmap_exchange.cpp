@@ -191,11 +191,8 @@ void bitmap_exchange::sent_all(peer_volume& target) {
 // The in-kernel DRBD waits for the rest, and there is no word that tells it not to.
 void bitmap_exchange::break_off(peer_volume& target) {
     if (holds_channel(target)) {
-        context_.defer([this, serial = peer_.link.serial] {
-            if (peer_.link.up && peer_.link.serial == serial) {
-                peer_.reconnect("a bitmap transfer was aborted: reconnecting to compare the disks");
-            }
-        });
+        peer_.sent.connect_again(
+            "a bitmap transfer was aborted: reconnecting to compare the disks");
     }
     target.bitmap_out.reset();
 }

@@ -221,12 +221,8 @@ void handshake::exchange_settings() {
 
 void handshake::read_on_when_stored(peer_volume& target) {
     peer_.link.pause_data(target.number);
-    target.own.disk->store_superblock(
-        [this, number = target.number, serial = peer_.link.serial](bool) {
-            if (peer_.link.serial == serial) {
-                peer_.link.end_pause(number);
-            }
-        });
+    target.own.disk->store_superblock(peer_.while_connected(
+        [this, number = target.number](bool) { peer_.link.end_pause(number); }));
 }
 
 // --- settings ---

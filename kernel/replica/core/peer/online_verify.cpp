@@ -321,13 +321,11 @@ void online_verify::finish(peer_volume& target) {
     }
     target.run.finishing = true;
     target.resync_timer.cancel();
-    const volume_number number = target.number;
-    peer_.keepalive.ping([this, number](bool answered) {
-        peer_volume* found = peer_.find(number);
-        if (answered && found != nullptr && found->run.finishing) {
-            end(*found);
+    peer_.keepalive.ping(target.while_present([this](peer_volume& found, bool answered) {
+        if (answered && found.run.finishing) {
+            end(found);
         }
-    });
+    }));
 }
 
 void online_verify::end(peer_volume& target) {

@@ -93,6 +93,16 @@ public:
     peer_volume& of(const volume& own) const { return *own.at[static_cast<std::size_t>(id)]; }
     // The volume of this number as this peer has it; null if we have none.
     peer_volume* find(volume_number number) const;
+    // Wraps a callback, which is dropped if the present connection has ended by then.
+    template <class Then>
+    auto while_connected(Then then) const {
+        return [this, serial = link.serial, then](auto... results) {
+            if (link.up && link.serial == serial) {
+                then(results...);
+            }
+        };
+    }
+
     template <class Use>
     void each_volume(Use visit) const;
     template <class Holds>

@@ -131,6 +131,15 @@ struct peer_volume {
     // What the peer lacks, by our disk; there has to be one.
     bitmap& bits() const;
     void clear_marks(std::uint64_t sector, std::uint64_t sectors);
+    // These wrap a callback like volume::while_present(). The second also drops it after the end of
+    // the connection, and the third after that of the resync or the disk too.
+    template <class Then>
+    auto while_present(Then then) const;
+    template <class Then>
+    auto while_connected(Then then) const;
+    template <class Then>
+    auto in_this_run(Then then) const;
+
     void tick();
     void reset_run();
 

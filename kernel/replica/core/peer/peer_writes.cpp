@@ -399,12 +399,11 @@ void peer_writes::retry_log(volume& target) {
     if (target.peer_waiting_log.empty()) {
         return;
     }
-    target.context.defer([&context = target.context, number = target.number] {
-        volume* const found = context.find(number);
-        if (found != nullptr && found->disk != nullptr && found->disk->log != nullptr) {
-            log_committed(*found);
+    target.context.defer(target.while_present([](volume& found) {
+        if (found.disk != nullptr && found.disk->log != nullptr) {
+            log_committed(found);
         }
-    });
+    }));
 }
 
 void peer_writes::end_waits(volume& target) {

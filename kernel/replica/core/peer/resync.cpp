@@ -40,17 +40,6 @@ bool handler_allows_resync(int exit_code, bool as_source) {
 resync_runner::resync_runner(peer& with, disk_management& disks)
     : peer_(with), context_(with.context), disks_(disks) {}
 
-resync_runner::run_id resync_runner::this_run(const peer_volume& target) const {
-    return {target.number, peer_.link.serial, target.syncs_ended};
-}
-
-peer_volume* resync_runner::still(const run_id& run) const {
-    peer_volume* found = peer_.find(run.number);
-    const bool same = found != nullptr && found->own.disk != nullptr && peer_.link.up &&
-                      peer_.link.serial == run.link && found->syncs_ended == run.sync;
-    return same ? found : nullptr;
-}
-
 // --- beginning ---
 
 void resync_runner::configure_pace(peer_volume& target) {

@@ -61,17 +61,6 @@ public:
     void retry(peer_request& request);
     void submit_read(peer_request& request, void (*when_done)(disk_request&, int));
 
-    // Of whatever ends later than it began: a resync may have been cut off meanwhile, and another
-    // one have begun in the same connection.
-    struct run_id {
-        volume_number number;
-        std::uint64_t link;
-        std::uint64_t sync;
-    };
-    run_id this_run(const peer_volume& target) const;
-    // Empty: that run is over.
-    peer_volume* still(const run_id& run) const;
-
 private:
     void configure_pace(peer_volume& target);
     // Samples the gate. True if there is none.

@@ -58,13 +58,13 @@ bool resync_runner::has_stored_marks(peer_volume& target) {
         return true;
     }
     if (!std::exchange(target.run.stores_marks, true)) {
-        target.own.disk->store_bitmap([this, run = this_run(target), sets](bool stored) {
-            peer_volume* const found = still(run);
-            if (found != nullptr && std::exchange(found->run.stores_marks, false) && stored) {
-                found->run.stored_sets = sets;
-                found->resync_timer.arm(context_.now());
-            }
-        });
+        target.own.disk->store_bitmap(
+            target.in_this_run([this, sets](peer_volume& found, bool stored) {
+                if (std::exchange(found.run.stores_marks, false) && stored) {
+                    found.run.stored_sets = sets;
+                    found.resync_timer.arm(context_.now());
+                }
+            }));
     }
     return false;
 }

@@ -80,11 +80,7 @@ bool sent_writes::fits_link(const app_request& write) const {
 
 // What is marked and was not sent is seen by the next handshake.
 void sent_writes::connect_again(const char* why) {
-    context_.defer([this, why, serial = peer_.link.serial] {
-        if (peer_.link.up && peer_.link.serial == serial) {
-            peer_.reconnect(why);
-        }
-    });
+    context_.defer(peer_.while_connected([this, why] { peer_.reconnect(why); }));
 }
 
 // The bitmap may have passed its blocks already.

@@ -17,14 +17,13 @@ void end_runs(volume& device);
 template <class Then>
 auto resuming(peer_volume& peer_device, Then then) {
     state_of(peer_device).step = step::busy;
-    return [&remote = peer_device.peer, number = peer_device.number, run = peer_device.syncs_ended,
-            then](auto result) {
-        if (peer_volume* const found = remote.find(number);
-            found != nullptr && found->syncs_ended == run) {
-            then(*found, result);
-            schedule_of(remote).changed();
-        }
-    };
+    return peer_device.while_present(
+        [run = peer_device.syncs_ended, then](peer_volume& found, auto result) {
+            if (found.syncs_ended == run) {
+                then(found, result);
+                schedule_of(found).changed();
+            }
+        });
 }
 
 // The run enters the step `next` if the handler agrees.

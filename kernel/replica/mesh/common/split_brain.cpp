@@ -89,13 +89,12 @@ bool demote_for_policy(peer_volume& peer_device) {
     // A Secondary waits for its leader, which comes to the same verdict.
     if (is_primary(resource) && !resource.demoting()) {
         demote(resource, false,
-               [&remote = peer_device.peer, number = peer_device.number](const outcome& end) {
-                   peer_volume* const found = remote.find(number);
-                   if (!end.ok && found != nullptr && remote.is_connected()) {
-                       remote.all.helpers.call_for_peer("pri-lost-after-sb", *found, {});
-                       refuse_split_brain(*found);
+               peer_device.while_present([](peer_volume& found, const outcome& end) {
+                   if (!end.ok && found.peer.is_connected()) {
+                       found.peer.all.helpers.call_for_peer("pri-lost-after-sb", found, {});
+                       refuse_split_brain(found);
                    }
-               });
+               }));
     }
     return true;
 }

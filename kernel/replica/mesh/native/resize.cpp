@@ -342,16 +342,14 @@ void grow_to_configured_size(volume& device) {
     own.is_growing = true;
     resize_arguments arguments;
     arguments.size_sectors = wanted;
-    const auto ended = [&resource = *device.owner, number = device.number](const outcome& end) {
-        if (const volume* const found = resource.find(number)) {
-            state_of(*found).is_growing = false;
-            if (!end.ok && state_of(*found).growth_attempts_left == 0) {
-                resource.log(
-                    log_level::warning, *found,
-                    fmt::format("The option size is not applied: {}; {}", end.text, end.remedy));
-            }
+    const auto ended = device.while_present([](const volume& found, const outcome& end) {
+        state_of(found).is_growing = false;
+        if (!end.ok && state_of(found).growth_attempts_left == 0) {
+            found.context.log(
+                log_level::warning, found,
+                fmt::format("The option size is not applied: {}; {}", end.text, end.remedy));
         }
-    };
+    });
     resize(device, arguments, schedule_of(device).callback(ended));
 }
 
