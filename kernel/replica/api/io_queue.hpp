@@ -18,6 +18,8 @@ public:
         last_ = &request;
     }
 
+    io_request& pop() { return *std::exchange(first_, first_->next); }
+
     // Visits each request once, and removes those for which `takes` returns true.
     template <class Takes>
     void take_if(Takes takes) {

@@ -21,7 +21,7 @@ struct io_sink {
 // size is at most max_io_bytes for operations with data, any size for discard and write_zeroes,
 // 0 for flush. The memory of a write is not changed, that of a read not looked at, until the end.
 struct io_request {
-    enum class operation : std::uint8_t { read, write, flush, discard, write_zeroes };
+    using operation = disk_request::operation;
 
     operation op = operation::read;
     bool fua = false;

@@ -117,7 +117,7 @@ void resource::forget_peer(std::uint32_t node_id, on_outcome done) {
     for (auto& [number, each] : all.volumes) {
         if (each->has_disk()) {
             mesh::release_bitmap(*each, node_id);
-            each->disk->store_bitmap([](bool) {});
+            each->disk->store_bitmap();
         }
     }
     if (replica::peer* const gone = peer_with_id(all, node_id)) {

@@ -182,6 +182,7 @@ struct peer_request : list_hook<in_waiting>, list_hook<in_volume> {
     bool is_counted = false;
     // A resync write with this function calls it instead of sending RS_WRITE_ACK.
     void (*acknowledge)(const peer_request&) = nullptr;
+    void (*disk_done)(peer_request&, int error) = nullptr; // set once it was submitted
     bool extent_held = false;
     bool by_intent = false;
     std::uint64_t ticket = 0;

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "kernel/options/options.hpp"
+#include "kernel/replica/api/io_queue.hpp"
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/containers/interval_set.hpp"
 #include "kernel/replica/core/application/commit_predictor.hpp"
@@ -85,8 +86,7 @@ struct volume {
     std::uint32_t writes_kept = 0;
     intrusive_list<peer_request, in_volume> peer_requests;
     // io_requests not yet cut into parts, oldest first.
-    io_request* io_first = nullptr;
-    io_request* io_last = nullptr;
+    io_queue queued;
     std::uint32_t io_cut_bytes = 0; // of the first one: already cut
     // Everything that reads or writes for others than the application's reads.
     interval_set in_flight;
@@ -121,12 +121,29 @@ struct volume {
     bool has_disk(state::disk least = state::disk::inconsistent) const {
         return disk != nullptr && state.disk >= least;
     }
+    // Requests that overlap the range may go on.
+    void release_range(interval_set::node& range) {
+        if (range.linked()) {
+            in_flight.erase(range);
+            retry_overlaps = true;
+        }
+    }
     // Is what a Primary's own disk has safe? Not if the peer's is to take its place.
     bool counts_here() const { return has_disk(state::disk::up_to_date) && !prepares_detach; }
 };
 
 inline state::volume_state peer_volume::whole_state() const {
     return {own.state, state};
+}
+
+// Gives back the extents or the write-intent mark that an app_request or a peer_request holds.
+void leave_log(volume& target, auto& write) {
+    if (std::exchange(write.extent_held, false) && target.disk != nullptr &&
+        target.disk->log != nullptr) {
+        target.retry_slots |= target.disk->leave_log(
+            activity_log::extent_of_sector(write.sector),
+            activity_log::extent_of_sector(write.sector + write.sectors() - 1), write.by_intent);
+    }
 }
 
 } // namespace lockstep::replica

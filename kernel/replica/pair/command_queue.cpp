@@ -449,7 +449,7 @@ void command_queue::request_received(volume& target, const wire::state_request& 
     const verdict result = leaves ? request_state(all_, *wanted) : request_state(target, *wanted);
     answer_when_stored(target.number, false, result, after_demotion);
     if (target.disk != nullptr) {
-        target.disk->store_superblock([](bool) {});
+        target.disk->store_superblock();
     }
 }
 
@@ -485,7 +485,7 @@ void command_queue::proposal_received(volume_number about, const state_change& a
     } else {
         const bool after_demotion = overtakes_demotion(all_, *wanted);
         answer_when_stored(about, false, grant_role(*wanted), after_demotion);
-        pair_of(all_).generations.store_all([](bool) {});
+        pair_of(all_).generations.store_all();
     }
 }
 

@@ -102,7 +102,7 @@ struct pair_commands final : command_rules {
             if (result >= verdict::success && target.disk != nullptr && reset_bitmap) {
                 target.disk->bits.set_all();
                 target.disk->bits.mark_all_dirty();
-                target.disk->store_bitmap([](bool) {});
+                target.disk->store_bitmap();
             }
             done(outcome_of(result));
             return;
@@ -134,7 +134,7 @@ struct pair_commands final : command_rules {
         if (!there.connected() && all.common.role == role::primary) {
             target.disk->bits.set_all();
             target.disk->bits.mark_all_dirty();
-            target.disk->store_bitmap([](bool) {});
+            target.disk->store_bitmap();
             if (notes(there).handshake_sent && !there.lacks_it()) {
                 there.peer.sent.connect_again("invalidate-remote: the peer has an earlier bitmap");
             }
@@ -161,7 +161,7 @@ struct pair_commands final : command_rules {
         if (clear_bitmap) {
             own.checkpoint_block.counters = {}; // this disk is about to be cloned
             own.bits.clear_all();
-            own.store_bitmap([](bool) {});
+            own.store_bitmap();
         }
         if (skip) {
             pair_of(all).states.send_uuids(at_peer(target), wire::uuid_flag::skip_initial_sync);

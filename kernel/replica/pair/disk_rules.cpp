@@ -231,7 +231,7 @@ struct pair_disks final : disk_rules {
                                          target.state.disk == disk::up_to_date;
             force_state(target, change_to(disk::inconsistent));
             if (target.state.disk == disk::inconsistent) {
-                pair_of(all).generations.store(target, [](bool) {});
+                pair_of(all).generations.store(target);
             }
         }
         return true;

@@ -119,7 +119,7 @@ void generations::go_on(volume& target, const state::volume_state& before,
                                         target.disk->super.has(format::md_flag::peer_out_dated);
     if (goes_on_without_target) {
         // It has a base already: only that flag tells of what it writes from now on.
-        store(target, [](bool) {});
+        store(target);
     }
     if (state::may_be_written_alone(after)) {
         note_broken_sync(target);
@@ -128,7 +128,7 @@ void generations::go_on(volume& target, const state::volume_state& before,
         target.disk->set_generation(
             state::ahead_of_peer(target.disk->generation(), all_.world.random_number()));
         notes(target).generation_is_idle = after.suspended_fencing;
-        store(target, [](bool) {});
+        store(target);
     }
 }
 
@@ -183,7 +183,7 @@ void generations::begin(volume& target, const state::generation& next) {
     notes(target).unstored.current = own.super.uuids.current;
     all_.log(log_level::info, target,
              fmt::format("new current UUID {}", state::text(own.generation()).view()));
-    store(target, [](bool) {});
+    store(target);
     all_.defer(target.while_present([](const volume& found) {
         // By then the state change that began this generation has marked the unanswered writes.
         if (found.disk != nullptr) {
@@ -228,7 +228,7 @@ void generations::store(volume& target, std::function<void(bool)> done) {
 void generations::note_broken_sync(volume& target) {
     if (target.has_disk() && target.disk->sync_is_unbroken()) {
         target.disk->set_sync_unbroken(false);
-        store(target, [](bool) {});
+        store(target);
     }
 }
 

@@ -26,12 +26,13 @@ public:
     // Makes those that were put off while I/O was suspended.
     void make_due();
     // Stores the generation that has been set: the same writes wait until that is done.
-    void store(volume& target, std::function<void(bool)> done);
+    void store(
+        volume& target, std::function<void(bool)> done = [](bool) {});
     // The target of the last resync does not get all that is written: the same writes wait until
     // the disk says so.
     void note_broken_sync(volume& target);
     // The superblocks of all volumes; `done` hears whether each could be stored.
-    void store_all(const std::function<void(bool)>& done);
+    void store_all(const std::function<void(bool)>& done = [](bool) {});
 
 private:
     void set_flags(volume& target, const state::volume_state& after) const;

@@ -104,7 +104,7 @@ void volume_handshake::follow_generation(peer_volume& target, const wire::uuids&
                          state::identity(uuids.current) != state::identity(own.current);
     if (is_next) {
         target.own.disk->set_generation(state::follow_peer(own, uuids.current, now.role));
-        target.own.disk->store_superblock([](bool) {});
+        target.own.disk->store_superblock();
     }
 }
 
@@ -130,7 +130,7 @@ void volume_handshake::take_missed_start(peer_volume& target) {
     all_.log(log_level::notice, target, "joining a resync that the peer has already started");
     target.own.disk->set_generation(
         state::adopt_sync_uuid(input.self.uuids, peer.bitmap, target.own.state.role));
-    target.own.disk->store_superblock([](bool) {});
+    target.own.disk->store_superblock();
 }
 
 void volume_handshake::skip_initial_sync(peer_volume& target, const wire::uuids& uuids) {
@@ -144,8 +144,8 @@ void volume_handshake::skip_initial_sync(peer_volume& target, const wire::uuids&
     own.bits.clear_all();
     own.set_generation(
         state::accept_skipped_sync(own.generation(), uuids.current, target.own.state.role));
-    own.store_bitmap([](bool) {});
-    own.store_superblock([](bool) {});
+    own.store_bitmap();
+    own.store_superblock();
     force_state(target, change_to(disk::up_to_date).with_peer(disk::up_to_date));
     // An older STATE of ours may be on its way to the peer.
     pair_of(all_).states.send_state(target);
@@ -535,7 +535,7 @@ void volume_handshake::finish_state(peer_volume& target, const state::peer_state
         peer_.handshake.forget_peer_discards();
     }
     if (target.own.disk != nullptr && target.own.disk->superblock_dirty()) {
-        target.own.disk->store_superblock([](bool) {});
+        target.own.disk->store_superblock();
     }
 }
 

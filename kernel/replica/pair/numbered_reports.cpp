@@ -204,7 +204,7 @@ void numbered_reports::announce_disk(volume_number number, std::uint64_t link_se
 void numbered_reports::store(peer_volume& target, const state::generation& next) {
     if (next != target.own.disk->generation()) {
         target.own.disk->set_generation(next);
-        pair_of(all_).generations.store(target.own, [](bool) {});
+        pair_of(all_).generations.store(target.own);
     }
 }
 

@@ -66,7 +66,7 @@ struct pair_reads final : read_rules {
         }
         volume& target = read.target->own;
         if (notes(target).generation_stores == 0 && target.disk->superblock_dirty()) {
-            pair_of(*target.owner).generations.store(target, [](bool) {});
+            pair_of(*target.owner).generations.store(target);
         }
         return notes(target).generation_stores == 0;
     }

@@ -62,7 +62,7 @@ void recover_primary(machinery& all, const per_peer<recovery_facts>& peers) {
     for (auto& [number, each] : all.volumes) {
         restore_generation(all, *each);
     }
-    pair_of(all).generations.store_all([](bool) {});
+    pair_of(all).generations.store_all();
     pair_of(all).fencing.engine_replaced();
 }
 

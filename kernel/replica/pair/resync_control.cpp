@@ -137,7 +137,7 @@ void resync_control::begin_source(peer_volume& target, int code) {
     hold_requests(target, false);
     if (local_disk& own = *target.own.disk; peer_.is_numbered() && own.generation().bitmap == 0) {
         own.set_generation(state::ahead_of_peer(own.generation(), all_.world.random_number()));
-        pair_of(all_).generations.store(target.own, [](bool) {});
+        pair_of(all_).generations.store(target.own);
     }
     if (peer_.link.rules.version < 96) {
         send_sync_uuid(target);

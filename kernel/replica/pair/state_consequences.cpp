@@ -175,7 +175,7 @@ void state_changes::after_connection(volume& target, const state::volume_state& 
     // Of a disk that is being attached the bitmap is still read.
     if (target.disk != nullptr && target.attaching == nullptr &&
         (diskless_peer_demoted || demoted)) {
-        target.disk->store_bitmap([](bool) {});
+        target.disk->store_bitmap();
     }
     const bool begins_negotiation =
         after.connection >= connection::connected && after.disk == disk::negotiating &&
@@ -246,7 +246,7 @@ void state_changes::after_sync(volume& target, const state::volume_state& before
         send_state(at_peer(target));
     }
     if (is_syncing(before.connection) && !is_syncing(after.connection) && target.disk != nullptr) {
-        target.disk->store_bitmap([](bool) {});
+        target.disk->store_bitmap();
     }
 }
 
@@ -300,7 +300,7 @@ void state_changes::clean_up_link() {
     }
     for (auto& [number, each] : all_.volumes) {
         if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
-            each->disk->store_bitmap([](bool) {});
+            each->disk->store_bitmap();
         }
     }
     all_.log(log_level::info, "Connection closed");

@@ -52,7 +52,7 @@ struct pair_scrubs final : scrub_rules {
         local_disk& own = *there.own.disk;
         if (!own.super.has(format::md_flag::has_differences)) {
             own.set_flags(own.super.flags | format::md_flag::has_differences);
-            own.store_superblock([](bool) {});
+            own.store_superblock();
         }
     }
 

@@ -136,7 +136,7 @@ void volume_handshake::peer_removes(peer_volume& target) {
     all_.reads.peer_lost(target);
     peer_.transfers.give_up_peer_of(target.own);
     if (target.own.disk != nullptr && target.own.state.disk >= disk::inconsistent) {
-        target.own.disk->store_bitmap([](bool) {});
+        target.own.disk->store_bitmap();
     }
 }
 

@@ -66,9 +66,7 @@ void read_path::start_directly(app_request& read) {
     const bool has_failed = read.local == local_part::failed;
     read.started = true;
     if (target.has_disk(disk::up_to_date) && !has_failed) {
-        read.local = local_part::pending;
-        target.counters.read_sectors += read.sectors();
-        write_path_.submit_local(read);
+        from_disk(read);
     } else if (peer_volume* const there = context_.plane->secondary.source(target, nullptr)) {
         from_peer(read, *there);
     } else {

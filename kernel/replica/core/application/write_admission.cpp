@@ -118,24 +118,15 @@ void write_path::log_committed(volume& target) {
 }
 
 void write_path::retry_slots(volume& target) {
-    while (app_request* write = target.waiting_slot.front()) {
-        target.waiting_slot.remove(*write);
-        const std::size_t waiting = target.waiting_slot.size();
-        if (waiting > 0) {
-            // enter_log() queues behind those who wait; this one is the first of them.
-            intrusive_list<app_request, in_waiting> others;
-            others.append(target.waiting_slot);
-            enter_log(*write);
-            const bool still_full = !target.waiting_slot.empty();
-            target.waiting_slot.append(others);
-            if (still_full) {
-                return;
-            }
-        } else {
-            enter_log(*write);
-            if (!target.waiting_slot.empty()) {
-                return;
-            }
+    while (app_request* write = target.waiting_slot.pop_front()) {
+        // enter_log() queues behind those who wait; this one is the first of them.
+        intrusive_list<app_request, in_waiting> others;
+        others.append(target.waiting_slot);
+        enter_log(*write);
+        const bool is_still_full = !target.waiting_slot.empty();
+        target.waiting_slot.append(others);
+        if (is_still_full) {
+            return;
         }
     }
 }

@@ -78,10 +78,7 @@ void write_path::begin_again(app_request& write) {
 // not wait for it. Its epochs end here as well, or the peers would seem to owe an answer.
 void write_path::park(app_request& request) {
     request.target->retry_slots |= !request.target->waiting_slot.empty();
-    if (request.interval.linked()) {
-        request.target->in_flight.erase(request.interval);
-        request.target->retry_overlaps = true;
-    }
+    request.target->release_range(request.interval);
     for (peer* each : context_.peers) {
         each->transfers.completed(request);
     }
@@ -105,9 +102,7 @@ void write_path::complete(app_request& request, int error) {
             each->sent.mark_out_of_sync(request);
         }
     }
-    if (request.interval.linked()) {
-        target.in_flight.erase(request.interval);
-    }
+    target.release_range(request.interval);
     io_request* parent = std::exchange(request.parent, nullptr);
     for (peer* each : context_.peers) {
         if (request.at[each->id].of == nullptr) {
@@ -131,11 +126,10 @@ static bool has_ended_for_user_and_peers(const app_request& request) {
 
 // A disk that was dropped by force may never return its requests. They only hold memory then.
 bool write_path::idle(const volume& target) {
-    return target.io_first == nullptr &&
-           !target.application_requests.any([](const app_request& each) {
-               return !each.on_disk || each.local == local_part::pending ||
-                      !has_ended_for_user_and_peers(each);
-           });
+    return target.queued.empty() && !target.application_requests.any([](const app_request& each) {
+        return !each.on_disk || each.local == local_part::pending ||
+               !has_ended_for_user_and_peers(each);
+    });
 }
 
 void write_path::retire(app_request& request) {
@@ -143,13 +137,7 @@ void write_path::retire(app_request& request) {
         return;
     }
     volume& target = *request.target;
-    if (request.extent_held) {
-        request.extent_held = false;
-        if (target.disk != nullptr && target.disk->log != nullptr) {
-            const std::uint32_t extent = activity_log::extent_of_sector(request.sector);
-            target.retry_slots |= target.disk->leave_log(extent, extent, request.by_intent);
-        }
-    }
+    leave_log(target, request);
     target.writes_kept -= request.kept ? 1 : 0;
     target.application_requests.remove(request);
     context_.application_pool.give_back(request);

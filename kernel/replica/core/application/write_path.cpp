@@ -71,46 +71,35 @@ void app_request::reset() {
 
 // --- entry ---
 
-void write_path::reject(io_request& request, int error) {
-    context_.end_io(request, error);
-}
-
 void write_path::submit(io_request& request) {
     volume* target = context_.find(request.volume);
     if (target == nullptr) {
-        reject(request, ENODEV);
+        context_.end_io(request, ENODEV);
         return;
     }
     if (context_.common.role != role::primary || context_.demoting()) {
         if (!context_.plane->writes.forward(*target, request)) {
-            reject(request, request.op == io_request::operation::read ? EMEDIUMTYPE : EROFS);
+            context_.end_io(request,
+                            request.op == io_request::operation::read ? EMEDIUMTYPE : EROFS);
         }
         return;
     }
     const std::uint64_t end = request.offset + request.size;
     const std::uint64_t capacity = target->size_sectors * 512;
     if (end < request.offset || end > capacity) {
-        reject(request, request.op == io_request::operation::read ? EIO : ENOSPC);
+        context_.end_io(request, request.op == io_request::operation::read ? EIO : ENOSPC);
         return;
     }
     if (request.offset % 512 != 0 || request.size % 512 != 0) {
-        reject(request, EINVAL);
+        context_.end_io(request, EINVAL);
         return;
     }
     if (!predict_commit(*target, request)) {
         context_.end_io(request, 0);
         return;
     }
-    request.parts_pending = 0;
     request.first_error = 0;
-    request.next = nullptr;
-    if (target->io_last != nullptr) {
-        target->io_last->next = &request;
-    } else {
-        target->io_first = &request;
-        target->io_cut_bytes = 0;
-    }
-    target->io_last = &request;
+    target->queued.push(request);
     // Held by the cutting itself until all parts exist.
     request.parts_pending = 1;
     ++target->counters.application;
@@ -132,12 +121,9 @@ void write_path::read_directly(volume& target, io_request& request) {
 }
 
 void write_path::pump(volume& target) {
-    while (io_request* request = target.io_first) {
+    while (io_request* request = target.queued.front()) {
         if (context_.fails_all(target)) {
-            target.io_first = request->next;
-            target.io_last = target.io_first == nullptr ? nullptr : target.io_last;
-            target.io_cut_bytes = 0;
-            io_part_done(*request, EIO);
+            leave_queue(target, EIO);
             continue;
         }
         if (context_.pauses_for_size(target) || target.state.suspended() ||
@@ -151,16 +137,15 @@ void write_path::pump(volume& target) {
             context_.hurry_peers();
             return;
         }
-        if (target.io_cut_bytes < request->size) {
-            continue;
+        if (target.io_cut_bytes >= request->size) {
+            leave_queue(target, 0);
         }
-        target.io_first = request->next;
-        target.io_cut_bytes = 0;
-        if (target.io_first == nullptr) {
-            target.io_last = nullptr;
-        }
-        io_part_done(*request, 0);
     }
+}
+
+void write_path::leave_queue(volume& target, int error) {
+    target.io_cut_bytes = 0;
+    io_part_done(target.queued.pop(), error);
 }
 
 bool write_path::cut_part(volume& target, io_request& from) {
@@ -224,17 +209,10 @@ void write_path::start(app_request& request) {
 // Back to the beginning, until the state has moved.
 void write_path::hold(app_request& write) {
     volume& target = *write.target;
-    if (write.extent_held && !write.on_disk_only) {
-        write.extent_held = false;
-        if (target.disk != nullptr && target.disk->log != nullptr) {
-            const std::uint32_t extent = activity_log::extent_of_sector(write.sector);
-            target.retry_slots |= target.disk->leave_log(extent, extent, write.by_intent);
-        }
+    if (!write.on_disk_only) {
+        leave_log(target, write);
     }
-    if (write.interval.linked()) {
-        target.in_flight.erase(write.interval);
-        target.retry_overlaps = true;
-    }
+    target.release_range(write.interval);
     target.waiting_data.push_back(write);
 }
 
@@ -272,24 +250,7 @@ void write_path::submit_local(app_request& request) {
     volume& target = *request.target;
     disk_request& out = request.disk;
     out = {};
-    switch (request.op) {
-    case io_request::operation::read:
-        out.op = disk_request::operation::read;
-        break;
-    case io_request::operation::write:
-        out.op = disk_request::operation::write;
-        break;
-    case io_request::operation::flush:
-        out.op = disk_request::operation::flush;
-        break;
-    case io_request::operation::discard:
-        out.op = disk_request::operation::discard;
-        break;
-    case io_request::operation::write_zeroes:
-        out.op = disk_request::operation::write_zeroes;
-        break;
-    }
-    out.device = backing::data;
+    out.op = request.op;
     out.fua = request.fua;
     out.may_unmap = request.may_unmap;
     out.offset = request.sector * 512;

@@ -71,7 +71,7 @@ private:
     void enter_log(app_request& write);
     void go(app_request& write);
     void io_part_done(io_request& request, int error);
-    void reject(io_request& request, int error);
+    void leave_queue(volume& target, int error);
 
     resource_context& context_;
     read_path& read_path_;

@@ -52,10 +52,7 @@ void write_path::retry_waiting_data(volume& target) {
     waiting.append(target.waiting_data);
     while (app_request* request = waiting.pop_front()) {
         request->started = false;
-        if (request->interval.linked()) {
-            target.in_flight.erase(request->interval);
-            target.retry_overlaps = true;
-        }
+        target.release_range(request->interval);
         start(*request);
     }
 }
@@ -84,11 +81,8 @@ void write_path::fail_waiting(volume& target, int error) {
 
 // What came while I/O was frozen and was not begun.
 void write_path::end_queued(volume& target, int error) {
-    while (io_request* request = target.io_first) {
-        target.io_first = request->next;
-        target.io_last = target.io_first == nullptr ? nullptr : target.io_last;
-        target.io_cut_bytes = 0;
-        io_part_done(*request, error);
+    while (!target.queued.empty()) {
+        leave_queue(target, error);
     }
 }
 

@@ -49,6 +49,22 @@ attach_job::attach_job() {
     buffer.reset(static_cast<std::byte*>(got));
 }
 
+template <void (disk_management::*Done)(volume&, int)>
+void disk_management::read_metadata(volume& target, std::uint64_t offset, std::uint32_t size,
+                                    std::size_t at) {
+    disk_request& request = target.attaching->request;
+    request.device = backing::metadata;
+    request.offset = offset;
+    request.size = size;
+    request.memory = target.attaching->buffer.get() + at;
+    request.owner = this;
+    request.finished = [](disk_request& done, int error) {
+        auto& self = *static_cast<disk_management*>(done.owner);
+        (self.*Done)(*self.context_.volumes.at(done.volume), error);
+    };
+    target.disk->submit(request);
+}
+
 void disk_management::attach(volume& target, const disk_properties& properties,
                              const options::disk_options& options, on_outcome done) {
     if (target.disk != nullptr || target.state.disk > disk::diskless) {
@@ -91,19 +107,8 @@ void disk_management::attach(volume& target, const disk_properties& properties,
         each->checkpoints.is_repaired = false;
     }
     target.attaching = std::make_unique<attach_job>();
-    attach_job& job = *target.attaching;
-    job.done = std::move(done);
-    job.request.op = disk_request::operation::read;
-    job.request.device = backing::metadata;
-    job.request.offset = *job_place;
-    job.request.size = format::block_bytes;
-    job.request.memory = job.buffer.get();
-    job.request.owner = this;
-    job.request.finished = [](disk_request& request, int error) {
-        auto& self = *static_cast<disk_management*>(request.owner);
-        self.superblock_read(*self.context_.volumes.at(request.volume), error);
-    };
-    target.disk->submit(job.request);
+    target.attaching->done = std::move(done);
+    read_metadata<&disk_management::superblock_read>(target, *job_place, format::block_bytes);
 }
 
 // They begin when everything else that follows from the end of the attach is done.
@@ -138,20 +143,11 @@ void disk_management::superblock_read(volume& target, int error) {
         return;
     }
     if (prepare(target)) {
-        read_checkpoints(target);
+        // The superblock stays in the buffer.
+        read_metadata<&disk_management::checkpoints_read>(target,
+                                                          target.disk->checkpoint_block_offset(),
+                                                          format::block_bytes, format::block_bytes);
     }
-}
-
-// Behind the superblock in the job's buffer.
-void disk_management::read_checkpoints(volume& target) {
-    attach_job& job = *target.attaching;
-    job.request.offset = target.disk->checkpoint_block_offset();
-    job.request.memory = job.buffer.get() + format::block_bytes;
-    job.request.finished = [](disk_request& request, int error) {
-        auto& self = *static_cast<disk_management*>(request.owner);
-        self.checkpoints_read(*self.context_.volumes.at(request.volume), error);
-    };
-    target.disk->submit(job.request);
 }
 
 void disk_management::checkpoints_read(volume& target, int error) {
@@ -162,7 +158,6 @@ void disk_management::checkpoints_read(volume& target, int error) {
     attach_job& job = *target.attaching;
     target.disk->checkpoints_loaded({job.buffer.get(), format::block_bytes},
                                     {job.request.memory, format::block_bytes});
-    job.request.memory = job.buffer.get();
     read_bitmap(target);
 }
 
@@ -230,17 +225,11 @@ void disk_management::read_bitmap(volume& target) {
         bitmap_loaded(target);
         return;
     }
-    job.request.op = disk_request::operation::read;
-    job.request.device = backing::metadata;
-    job.request.offset = own.layout.bitmap_offset + job.bitmap_read;
     const std::uint64_t whole_pages =
         attach_job::chunk_bytes - attach_job::chunk_bytes % own.stored_page_bytes();
-    job.request.size = static_cast<std::uint32_t>(std::min(whole_pages, total - job.bitmap_read));
-    job.request.finished = [](disk_request& request, int error) {
-        auto& self = *static_cast<disk_management*>(request.owner);
-        self.bitmap_chunk_read(*self.context_.volumes.at(request.volume), error);
-    };
-    own.submit(job.request);
+    read_metadata<&disk_management::bitmap_chunk_read>(
+        target, own.layout.bitmap_offset + job.bitmap_read,
+        static_cast<std::uint32_t>(std::min(whole_pages, total - job.bitmap_read)));
 }
 
 void disk_management::bitmap_chunk_read(volume& target, int error) {

@@ -53,12 +53,15 @@ public:
     void maybe_release(volume& target);
 
 private:
+    // Reads metadata into the buffer of the attach, at that offset in it.
+    template <void (disk_management::*Done)(volume&, int error)>
+    void read_metadata(volume& target, std::uint64_t offset, std::uint32_t size,
+                       std::size_t at = 0);
     void let_waiting_begin(attach_job& job);
     void fail_attach(volume& target, const error& why);
     void give_up_attach(volume& target, const std::string& why);
     void superblock_read(volume& target, int error);
     bool prepare(volume& target);
-    void read_checkpoints(volume& target);
     void checkpoints_read(volume& target, int error);
     void read_bitmap(volume& target);
     void bitmap_chunk_read(volume& target, int error);

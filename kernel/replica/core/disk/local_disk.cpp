@@ -149,19 +149,14 @@ void local_disk::check_deadline() {
 void local_disk::abandon() {
     abandoned_ = true;
     deadline_.cancel();
-    std::vector<on_stored> waiting;
-    waiting.swap(super_waiting_);
-    for (auto& each : super_served_) {
-        waiting.push_back(std::move(each));
-    }
-    super_served_.clear();
+    std::vector<on_stored> waiting = std::exchange(super_waiting_, {});
+    std::ranges::move(std::exchange(super_served_, {}), std::back_inserter(waiting));
     for (auto& each : bitmap_jobs_) {
         waiting.push_back(std::move(each.done));
     }
     bitmap_jobs_.clear();
     if (last_done_) {
-        waiting.push_back(std::move(last_done_));
-        last_done_ = nullptr;
+        waiting.push_back(std::exchange(last_done_, nullptr));
     }
     for (auto& each : waiting) {
         each(false);
@@ -181,28 +176,33 @@ void local_disk::flush_last(on_stored done) {
 void local_disk::wipe_block(std::uint64_t offset, on_stored done) {
     wipe_done_ = std::move(done);
     std::memset(log_buffer_, 0, format::block_bytes);
-    wipe_request_ = {};
-    wipe_request_.op = disk_request::operation::write;
-    wipe_request_.device = backing::metadata;
-    wipe_request_.fua = owner_.options.md_flushes;
-    wipe_request_.offset = offset;
-    wipe_request_.size = format::block_bytes;
-    wipe_request_.memory = log_buffer_;
-    wipe_request_.owner = this;
-    wipe_request_.finished = [](disk_request& request, int error) {
-        auto& self = *static_cast<local_disk*>(request.owner);
-        if (error != 0) {
-            self.metadata_failed("the old superblock could not be wiped", error);
-        }
-        self.wipe_done_(error == 0);
-    };
-    submit(wipe_request_);
+    write_metadata(wipe_request_, offset, {log_buffer_, format::block_bytes},
+                   [](disk_request& request, int error) {
+                       auto& self = *static_cast<local_disk*>(request.owner);
+                       if (error != 0) {
+                           self.metadata_failed("the old superblock could not be wiped", error);
+                       }
+                       self.wipe_done_(error == 0);
+                   });
+}
+
+void local_disk::write_metadata(disk_request& request, std::uint64_t offset, byte_span bytes,
+                                on_done finished) {
+    request = {};
+    request.op = disk_request::operation::write;
+    request.device = backing::metadata;
+    request.fua = owner_.options.md_flushes;
+    request.offset = offset;
+    request.size = static_cast<std::uint32_t>(bytes.size());
+    request.memory = bytes.data();
+    request.owner = this;
+    request.finished = finished;
+    submit(request);
 }
 
 void local_disk::flush_data(disk_request& request, void (*finished)(disk_request&, int)) {
     request = {};
     request.op = disk_request::operation::flush;
-    request.device = backing::data;
     request.owner = this;
     request.finished = finished;
     submit(request);
@@ -336,9 +336,7 @@ void local_disk::write_superblock_now() {
     }
     super_dirty_ = false;
     writing_flags_ = super.flags;
-    super_served_.insert(super_served_.end(), std::make_move_iterator(super_waiting_.begin()),
-                         std::make_move_iterator(super_waiting_.end()));
-    super_waiting_.clear();
+    std::ranges::move(std::exchange(super_waiting_, {}), std::back_inserter(super_served_));
     on_disk_.update_bitmap_times(super, context_.world.unix_time(), checkpoint_block);
     stage_checkpoints(checkpoint_block);
     // As it is now: what it says of the data holds for what the flush covers.
@@ -351,9 +349,7 @@ void local_disk::flush_before_superblock() {
         superblock_flushed(0);
         return;
     }
-    flush_data(super_request_, [](disk_request& done, int error) {
-        static_cast<local_disk*>(done.owner)->superblock_flushed(error);
-    });
+    flush_data(super_request_, call<&local_disk::superblock_flushed>);
 }
 
 void local_disk::superblock_flushed(int error) {
@@ -383,15 +379,7 @@ void local_disk::superblock_flushed(int error) {
 
 void local_disk::write_superblock_before(std::uint32_t end) {
     const std::uint32_t byte = on_disk_.part_before(end, properties.logical_block_bytes);
-    super_request_ = {};
-    super_request_.op = disk_request::operation::write;
-    super_request_.device = backing::metadata;
-    super_request_.fua = owner_.options.md_flushes;
-    super_request_.offset = layout.superblock_offset + byte;
-    super_request_.size = end - byte;
-    super_request_.memory = super_buffer_ + byte;
-    super_request_.owner = this;
-    super_request_.finished = [](disk_request& done, int result) {
+    const auto written = [](disk_request& done, int result) {
         auto& self = *static_cast<local_disk*>(done.owner);
         if (result == 0 && done.memory != self.super_buffer_) {
             self.write_superblock_before(
@@ -400,7 +388,8 @@ void local_disk::write_superblock_before(std::uint32_t end) {
             self.superblock_written(result);
         }
     };
-    submit(super_request_);
+    write_metadata(super_request_, layout.superblock_offset + byte,
+                   {super_buffer_ + byte, end - byte}, written);
 }
 
 void local_disk::superblock_written(int error) {
@@ -445,24 +434,14 @@ void local_disk::stage_checkpoints(const format::checkpoint_block& value) {
 
 void local_disk::write_checkpoint_block(disk_request& request,
                                         void (*finished)(disk_request&, int)) {
-    request = {};
-    request.op = disk_request::operation::write;
-    request.device = backing::metadata;
-    request.fua = owner_.options.md_flushes;
-    request.offset = checkpoint_block_offset();
-    request.size = format::block_bytes;
-    request.memory = checkpoint_buffer_;
-    request.owner = this;
-    request.finished = finished;
-    submit(request);
+    write_metadata(request, checkpoint_block_offset(), {checkpoint_buffer_, format::block_bytes},
+                   finished);
 }
 
 void local_disk::store_checkpoints(const format::checkpoint_table& next) {
     LOCKSTEP_CHECK(!superblock_dirty() && !storing_checkpoints());
     stage_checkpoints({next, checkpoint_block.bitmap_times});
-    write_checkpoint_block(checkpoint_request_, [](disk_request& done, int error) {
-        static_cast<local_disk*>(done.owner)->checkpoints_written(error);
-    });
+    write_checkpoint_block(checkpoint_request_, call<&local_disk::checkpoints_written>);
 }
 
 // No request depends on this write, so an error does not detach the disk.
@@ -483,18 +462,14 @@ void local_disk::checkpoints_written(int error) {
 
 // --- bitmap ---
 
-void local_disk::submit_page(disk_request& request, std::uint64_t page) {
+void local_disk::submit_page(disk_request& request, std::uint64_t page, std::byte* copy,
+                             on_done finished) {
     const std::uint64_t first = page * stored_page_bytes();
     const std::uint64_t end =
         format::bitmap_bytes_on_disk(bits.device_sectors(), on_disk_.bitmaps());
-    request.op = disk_request::operation::write;
-    request.device = backing::metadata;
-    request.fua = owner_.options.md_flushes;
-    request.offset = layout.bitmap_offset + first;
-    request.size =
-        static_cast<std::uint32_t>(std::min<std::uint64_t>(stored_page_bytes(), end - first));
     ++bitmap_writes;
-    submit(request);
+    write_metadata(request, layout.bitmap_offset + first,
+                   {copy, std::min<std::uint64_t>(stored_page_bytes(), end - first)}, finished);
 }
 
 void local_disk::store_bitmap(on_stored done) {
@@ -530,24 +505,19 @@ void local_disk::write_pages() {
                 break;
             }
             job.next_page = page + 1;
-            std::byte* buffer = page_buffers_ + static_cast<std::size_t>(&slot - slots_.data()) *
-                                                    stored_page_bytes();
+            slot.copy = page_buffers_ +
+                        static_cast<std::size_t>(&slot - slots_.data()) * stored_page_bytes();
             flush_first |= cleared_since_flush(page);
-            begin_page_write(page, buffer);
-            slot.disk = this;
+            begin_page_write(page, slot.copy);
             slot.busy = true;
             slot.page = page;
-            slot.request = {};
-            slot.request.memory = buffer;
             ++pages_writing_;
         }
         if (pages_writing_ == 0) {
             finish_bitmap_job();
         } else if (flush_first) {
             bitmap_flush_clears_ = bits.clears();
-            flush_data(bitmap_flush_, [](disk_request& request, int error) {
-                static_cast<local_disk*>(request.owner)->pages_flushed(error);
-            });
+            flush_data(bitmap_flush_, call<&local_disk::pages_flushed>);
         } else {
             submit_pages();
         }
@@ -576,19 +546,16 @@ void local_disk::pages_flushed(int error) {
 
 void local_disk::submit_pages() {
     for (page_slot& slot : slots_) {
-        if (!slot.busy) {
-            continue;
+        if (slot.busy) {
+            submit_page(slot.request, slot.page, slot.copy, [](disk_request& done, int error) {
+                static_cast<local_disk*>(done.owner)->page_written(done, error);
+            });
         }
-        slot.request.owner = &slot;
-        slot.request.finished = [](disk_request& request, int error) {
-            auto& done = *static_cast<page_slot*>(request.owner);
-            done.disk->page_written(done, error);
-        };
-        submit_page(slot.request, slot.page);
     }
 }
 
-void local_disk::page_written(page_slot& slot, int error) {
+void local_disk::page_written(const disk_request& request, int error) {
+    page_slot& slot = *std::ranges::find(slots_, request.memory, &page_slot::copy);
     slot.busy = false;
     --pages_writing_;
     end_page_write(slot.page, error == 0);

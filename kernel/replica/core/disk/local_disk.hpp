@@ -78,7 +78,7 @@ public:
     void checkpoints_loaded(const_byte_span superblock, const_byte_span last_log_block);
     format::pair_superblock& stored_form() { return on_disk_; }
     // Writes it if anything changed since the last write began; `done` when it is durable.
-    void store_superblock(on_stored done);
+    void store_superblock(on_stored done = [](bool) {});
     bool superblock_dirty() const { return super_dirty_ || super_writing_; }
     // While the disk is being attached, and while the metadata moves, the superblock is not
     // written: it would describe what is not there yet. What was asked for meanwhile is written
@@ -134,7 +134,7 @@ public:
     // What is marked for this peer is marked for all.
     void share_marks(peer_id of);
     // Stores every page that is dirty now.
-    void store_bitmap(on_stored done);
+    void store_bitmap(on_stored done = [](bool) {});
     bool storing_bitmap() const { return pages_writing_ > 0 || !bitmap_jobs_.empty(); }
 
     // --- activity log ---
@@ -190,8 +190,8 @@ private:
     static constexpr std::size_t page_slots = 16;
 
     struct page_slot {
-        local_disk* disk = nullptr;
         disk_request request;
+        std::byte* copy = nullptr;
         std::uint64_t page = 0;
         bool busy = false;
     };
@@ -223,12 +223,12 @@ private:
     // Copies the page of all bitmaps as it lies on disk.
     void begin_page_write(std::uint64_t page, std::byte* into);
     void end_page_write(std::uint64_t page, bool stored);
-    // `request.memory` has that copy.
-    void submit_page(disk_request& request, std::uint64_t page);
+    void submit_page(disk_request& request, std::uint64_t page, std::byte* copy,
+                     void (*finished)(disk_request&, int));
     void write_pages();
     void submit_pages();
     void pages_flushed(int error);
-    void page_written(page_slot& slot, int error);
+    void page_written(const disk_request& request, int error);
     void go_on_after_pages();
     void finish_bitmap_job();
     bool may_mark_intent() const;
@@ -245,7 +245,14 @@ private:
     void write_next_empty_block();
     void metadata_failed(const char* what, int error);
     void check_deadline();
-    void flush_data(disk_request& request, void (*finished)(disk_request&, int));
+    using on_done = void (*)(disk_request&, int error);
+    template <void (local_disk::*Method)(int error)>
+    static void call(disk_request& request, int error) {
+        (static_cast<local_disk*>(request.owner)->*Method)(error);
+    }
+    void flush_data(disk_request& request, on_done finished);
+    void write_metadata(disk_request& request, std::uint64_t offset, byte_span bytes,
+                        on_done finished);
 
     resource_context& context_;
     write_path& write_path_;

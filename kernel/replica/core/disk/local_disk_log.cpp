@@ -24,9 +24,7 @@ void local_disk::pump_log() {
     }
     log_phase_ = log_phase::flushing;
     log_flush_clears_ = bits.clears();
-    flush_data(log_request_, [](disk_request& done, int error) {
-        static_cast<local_disk*>(done.owner)->log_data_flushed(error);
-    });
+    flush_data(log_request_, call<&local_disk::log_data_flushed>);
 }
 
 void local_disk::log_data_flushed(int error) {
@@ -60,9 +58,7 @@ void local_disk::write_evicted_pages() {
             return;
         }
         log_flush_clears_ = bits.clears();
-        flush_data(log_request_, [](disk_request& done, int error) {
-            static_cast<local_disk*>(done.owner)->log_page_flushed(error);
-        });
+        flush_data(log_request_, call<&local_disk::log_page_flushed>);
         return;
     }
     write_log_block();
@@ -78,13 +74,7 @@ void local_disk::log_page_flushed(int error) {
 }
 
 void local_disk::write_log_page() {
-    log_request_ = {};
-    log_request_.memory = log_page_buffer_;
-    log_request_.owner = this;
-    log_request_.finished = [](disk_request& done, int error) {
-        static_cast<local_disk*>(done.owner)->log_page_written(error);
-    };
-    submit_page(log_request_, log_page_);
+    submit_page(log_request_, log_page_, log_page_buffer_, call<&local_disk::log_page_written>);
 }
 
 void local_disk::log_page_written(int error) {
@@ -102,20 +92,11 @@ void local_disk::log_page_written(int error) {
 
 void local_disk::write_log_block() {
     log_phase_ = log_phase::block;
-    log_request_ = {};
-    log_request_.op = disk_request::operation::write;
-    log_request_.device = backing::metadata;
-    log_request_.fua = owner_.options.md_flushes;
-    log_request_.offset =
-        layout.activity_log_offset + std::uint64_t{transaction_.ring_block} * format::block_bytes;
-    log_request_.size = format::block_bytes;
-    log_request_.memory = log_buffer_;
-    log_request_.owner = this;
-    log_request_.finished = [](disk_request& done, int error) {
-        static_cast<local_disk*>(done.owner)->log_block_written(error);
-    };
     ++log_writes;
-    submit(log_request_);
+    write_metadata(log_request_,
+                   layout.activity_log_offset +
+                       std::uint64_t{transaction_.ring_block} * format::block_bytes,
+                   {log_buffer_, format::block_bytes}, call<&local_disk::log_block_written>);
 }
 
 void local_disk::log_block_written(int error) {

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "kernel/replica/core/integrity/digests.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
 namespace lockstep::replica {
@@ -71,18 +72,27 @@ void link::note_queued(channel which) {
     peer_.sockets.want_send(which);
 }
 
-void link::finish_data(outgoing_packet& packet, std::size_t head, const wire::digest& digest,
-                       const std::byte* data, std::uint32_t size, const buffer_ref& hold,
-                       app_request* write) {
-    if (digest.size > 0) {
-        std::memcpy(packet.head.data() + head, digest.bytes.data(), digest.size);
+void link::send_data(peer_volume& about, wire::command code, const wire::data_header& head,
+                     const_byte_span data, const buffer_ref& hold, app_request* write) {
+    const auto size = static_cast<std::uint32_t>(data.size());
+    about.counters.sent_sectors +=
+        code != wire::command::data ? size / 512 : 0; // see sent_writes::send()
+    const wire::digest digest = digest_of(peer_.handshake.integrity_algorithm(), data);
+    outgoing_packet* const packet = begin(channel::data);
+    if (packet == nullptr) {
+        return;
     }
-    packet.head_size = static_cast<std::uint32_t>(head) + digest.size;
-    packet.data = data;
-    packet.data_size = size;
-    packet.hold = hold;
-    packet.write = write;
-    push(channel::data, packet);
+    const std::size_t fixed =
+        wire::encode_packet(packet->head, rules, about.number, code, head, size + digest.size);
+    if (digest.size > 0) {
+        std::memcpy(packet->head.data() + fixed, digest.bytes.data(), digest.size);
+    }
+    packet->head_size = static_cast<std::uint32_t>(fixed) + digest.size;
+    packet->data = data.data();
+    packet->data_size = size;
+    packet->hold = hold;
+    packet->write = write;
+    push(channel::data, *packet);
 }
 
 void link::send_empty(channel which, volume_number volume, wire::command code) {

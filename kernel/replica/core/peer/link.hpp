@@ -39,19 +39,9 @@ public:
         const std::size_t size = wire::encode_packet(bytes, rules, volume, code, value);
         send_encoded(which, const_byte_span(bytes).first(size));
     }
-    // With data, and its digest in front of it if there is one.
-    template <class X>
-    void send_data(volume_number volume, wire::command code, const X& value,
-                   const wire::digest& digest, const std::byte* data, std::uint32_t size,
-                   const buffer_ref& hold, app_request* write = nullptr) {
-        outgoing_packet* packet = begin(channel::data);
-        if (packet == nullptr) {
-            return;
-        }
-        const std::size_t head =
-            wire::encode_packet(packet->head, rules, volume, code, value, size + digest.size);
-        finish_data(*packet, head, digest, data, size, hold, write);
-    }
+    // Adds the digest of data-integrity-alg, and counts the sectors. `hold` keeps the data alive.
+    void send_data(peer_volume& about, wire::command code, const wire::data_header& head,
+                   const_byte_span data, const buffer_ref& hold, app_request* write = nullptr);
     void send_empty(channel which, volume_number volume, wire::command code);
     // A packet whose payload is all in `payload`, copied.
     void send_bytes(channel which, volume_number volume, wire::command code,
@@ -101,9 +91,6 @@ private:
                            const_byte_span payload, buffer_ref hold);
     void push(channel which, outgoing_packet& packet);
     void note_queued(channel which);
-    void finish_data(outgoing_packet& packet, std::size_t head, const wire::digest& digest,
-                     const std::byte* data, std::uint32_t size, const buffer_ref& hold,
-                     app_request* write);
     void consume(channel which, const_byte_span& bytes);
     bool held(channel which) const;
 

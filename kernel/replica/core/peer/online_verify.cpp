@@ -109,12 +109,8 @@ bool online_verify::ask_next(peer_volume& target) {
     if (!peer_.requests.can_ask() || target.own.in_flight.overlaps(sector, size / 512)) {
         return false; // a write is on its way there: the block's turn comes with the next tick
     }
-    peer_request* read = peer_.requests.take(target, peer_request::kind::verify_read);
+    peer_request* read = peer_.requests.take(target, peer_request::kind::verify_read, sector, size);
     LOCKSTEP_CHECK(read != nullptr);
-    read->op = disk_request::operation::read;
-    read->sector = sector;
-    read->size = size;
-    read->block_id = wire::block_id_resync;
     if (peer_.reads.write_on_its_way(*read)) {
         peer_.requests.release(*read);
         return false; // it has come, and waits for its turn: ours comes behind it
@@ -147,15 +143,12 @@ void online_verify::requested(peer_volume& target, const wire::block_request& re
         context_.log(log_level::info, target,
                      fmt::format("Online Verify start sector: {}", request.sector));
     }
-    peer_request* read = peer_.requests.take(target, peer_request::kind::verify_reply);
+    peer_request* read =
+        peer_.requests.take_or_drop(target, peer_request::kind::verify_reply, request.sector,
+                                    request.size_bytes, request.block_id);
     if (read == nullptr) {
-        peer_.reconnect("too many requests of the peer");
         return;
     }
-    read->op = disk_request::operation::read;
-    read->sector = request.sector;
-    read->size = request.size_bytes;
-    read->block_id = request.block_id;
     ++target.counters.unacked;
     peer_.resync.retry(*read);
 }
@@ -214,12 +207,10 @@ void online_verify::read_done(peer_request& request, int error) {
 
 void online_verify::conclude(peer_volume& target, std::uint64_t sector, std::uint32_t size,
                              bool same) {
-    wire::block_ack result;
-    result.sector = sector;
-    result.block_id = same ? wire::block_id_in_sync : wire::block_id_out_of_sync;
-    result.size_bytes = size;
-    result.sequence = ++target.sequence;
-    peer_.link.send(channel::meta, target.number, command::ov_result, result);
+    peer_.link.send(channel::meta, target.number, command::ov_result,
+                    wire::block_ack{sector,
+                                    same ? wire::block_id_in_sync : wire::block_id_out_of_sync,
+                                    size, ++target.sequence});
     compared(target, sector, size, same);
     tick(target);
 }
@@ -347,7 +338,7 @@ void online_verify::end(peer_volume& target) {
                            target.run.left_bits == 0 && target.run.total_bits == blocks_of(target);
     target.has_differences &= !are_equal;
     if (found > 0 && target.own.has_disk()) {
-        target.own.disk->store_bitmap([](bool) {});
+        target.own.disk->store_bitmap();
     }
     target.reset_run();
     force_state(target, change_to(connection::connected));

@@ -19,25 +19,18 @@ void peer_reads::requested(peer_volume& target, const wire::block_request& reque
                                     request.size_bytes)) {
         return;
     }
-    peer_request* read = peer_.requests.take(target, peer_request::kind::read);
+    peer_request* read = peer_.requests.take_or_drop(
+        target, peer_request::kind::read, request.sector, request.size_bytes, request.block_id);
     if (read == nullptr) {
-        peer_.reconnect("too many requests of the peer");
         return;
     }
-    read->op = disk_request::operation::read;
-    read->sector = request.sector;
-    read->size = request.size_bytes;
-    read->block_id = request.block_id;
     ++target.counters.unacked;
     begin(*read);
 }
 
 void peer_reads::refuse(volume_number number, const wire::block_request& request) {
-    wire::block_ack ack;
-    ack.sector = request.sector;
-    ack.block_id = request.block_id;
-    ack.size_bytes = request.size_bytes;
-    peer_.link.send(channel::meta, number, command::neg_dreply, ack);
+    peer_.link.send(channel::meta, number, command::neg_dreply,
+                    wire::block_ack{request.sector, request.block_id, request.size_bytes, 0});
 }
 
 // The peer's application may have been told that an earlier write is done (protocols A and B): a
@@ -62,11 +55,8 @@ void peer_reads::begin(peer_request& read) {
         target.own.reads_waiting.push_back(read);
         return;
     }
-    peer_.resync.submit_read(read, [](disk_request& done, int error) {
-        auto& finished = *static_cast<peer_request*>(done.owner);
-        --finished.target->own.counters.local_pending;
-        finished.target->peer.reads.done(finished, error);
-    });
+    peer_requests::submit(
+        read, [](peer_request& ended, int error) { ended.target->peer.reads.done(ended, error); });
 }
 
 void peer_reads::done(peer_request& read, int error) {
@@ -82,14 +72,8 @@ void peer_reads::done(peer_request& read, int error) {
         if (error != 0) {
             peer_.requests.send_ack(read, command::neg_dreply);
         } else {
-            wire::data_header head;
-            head.sector = read.sector;
-            head.block_id = read.block_id;
-            target.counters.sent_sectors += read.sectors();
-            const auto digest =
-                digest_of(peer_.handshake.integrity_algorithm(), {read.buffer.data(), read.size});
-            peer_.link.send_data(target.number, command::data_reply, head, digest,
-                                 read.buffer.data(), read.size, read.buffer);
+            peer_.link.send_data(target, command::data_reply, {read.sector, read.block_id},
+                                 {read.buffer.data(), read.size}, read.buffer);
         }
     }
     peer_.requests.release(read);

@@ -1,6 +1,7 @@
 #include "kernel/replica/core/peer/peer_requests.hpp"
 
 #include <algorithm>
+#include <memory>
 
 #include <fmt/format.h>
 
@@ -22,27 +23,8 @@ constexpr std::uint8_t asked_tag = 1;
 
 void peer_request::reset() {
     LOCKSTEP_CHECK(!interval.linked() && !extent_held);
-    target = nullptr;
-    what = kind::write;
-    mark = own_mark::none;
-    op = disk_request::operation::write;
-    block_id = 0;
-    sequence = 0;
-    flags = 0;
-    thin = false;
-    failed = false;
-    is_counted = false;
-    acknowledge = nullptr;
-    ticket = 0;
-    arrival = 0;
-    of = nullptr;
-    epoch_serial = 0;
-    buffer.reset();
-    digest = {};
-    disk = {};
-    link_serial = 0;
-    sync = 0;
-    begun = 0;
+    std::destroy_at(this);
+    std::construct_at(this);
 }
 
 peer_requests::peer_requests(peer& of) : peer_(of), context_(of.context) {}
@@ -57,13 +39,21 @@ bool peer_requests::can_ask() const {
     return context_.peer_pool.available() > reserved_requests + shared / 2;
 }
 
-peer_request* peer_requests::take(peer_volume& target, peer_request::kind what) {
+peer_request* peer_requests::take(peer_volume& target, peer_request::kind what,
+                                  std::uint64_t sector, std::uint32_t size,
+                                  std::uint64_t block_id) {
     peer_request* request = context_.peer_pool.take();
     if (request == nullptr) {
         return nullptr;
     }
     request->target = &target;
     request->what = what;
+    const bool writes =
+        what == peer_request::kind::write || what == peer_request::kind::resync_write;
+    request->op = writes ? disk_request::operation::write : disk_request::operation::read;
+    request->sector = sector;
+    request->size = size;
+    request->block_id = block_id;
     request->arrival = ++context_.arrivals;
     request->link_serial = peer_.link.serial;
     request->sync = target.syncs_ended;
@@ -72,23 +62,46 @@ peer_request* peer_requests::take(peer_volume& target, peer_request::kind what) 
     return request;
 }
 
+peer_request* peer_requests::take_or_drop(peer_volume& target, peer_request::kind what,
+                                          std::uint64_t sector, std::uint32_t size,
+                                          std::uint64_t block_id) {
+    peer_request* const request = take(target, what, sector, size, block_id);
+    if (request == nullptr) {
+        peer_.reconnect("too many requests of the peer");
+    }
+    return request;
+}
+
+void peer_requests::submit(peer_request& request, void (*done)(peer_request&, int)) {
+    volume& own = request.target->own;
+    disk_request& out = request.disk = {};
+    out.op = request.op;
+    out.resync = !request.is_write();
+    out.fua =
+        request.op != disk_request::operation::read && (request.flags & wire::data_flag::fua) != 0;
+    out.may_unmap = request.what == peer_request::kind::resync_write ||
+                    (request.is_write() && (request.flags & wire::data_flag::discard) != 0);
+    out.offset = request.sector * 512;
+    out.size = request.size;
+    out.memory = request.buffer.data();
+    out.owner = &request;
+    out.finished = [](disk_request& ended, int error) {
+        auto& owner = *static_cast<peer_request*>(ended.owner);
+        --owner.target->own.counters.local_pending;
+        owner.disk_done(owner, error);
+    };
+    request.disk_done = done;
+    (request.op == disk_request::operation::read ? own.counters.read_sectors
+                                                 : own.counters.written_sectors) +=
+        request.sectors();
+    ++own.counters.local_pending;
+    own.disk->submit(out);
+}
+
 void peer_requests::release(peer_request& request) {
     peer_volume& target = *request.target;
-    if (request.interval.linked()) {
-        target.own.in_flight.erase(request.interval);
-        target.own.retry_overlaps = true;
-    }
-    request.interval.owner = nullptr;
-    request.interval.tag = 0;
-    if (request.extent_held) {
-        request.extent_held = false;
-        if (target.own.disk != nullptr && target.own.disk->log != nullptr) {
-            const std::uint32_t first = activity_log::extent_of_sector(request.sector);
-            const std::uint32_t last =
-                activity_log::extent_of_sector(request.sector + request.sectors() - 1);
-            target.own.retry_slots |= target.own.disk->leave_log(first, last, request.by_intent);
-        }
-    }
+    target.own.release_range(request.interval);
+    leave_log(target.own, request);
     // A read may wait for this write without its ever having begun.
     target.own.retry_overlaps |= request.what == peer_request::kind::write;
     target.own.retry_written |= !target.own.waiting_written.empty();
@@ -115,12 +128,9 @@ void peer_requests::send_ack(peer_request& request, command code) {
     if (!current(request)) {
         return;
     }
-    wire::block_ack ack;
-    ack.sector = request.sector;
-    ack.block_id = request.block_id;
-    ack.size_bytes = request.size;
-    ack.sequence = ++request.target->sequence;
-    peer_.link.send(channel::meta, request.target->number, code, ack);
+    peer_.link.send(channel::meta, request.target->number, code,
+                    wire::block_ack{request.sector, request.block_id, request.size,
+                                    ++request.target->sequence});
 }
 
 bool peer_requests::check_range(peer_volume& target, command code, std::uint64_t sector,

@@ -17,8 +17,14 @@ public:
     bool can_take() const;
     // May one more block be asked for? Answers, and writes before them, need room to come in.
     bool can_ask() const;
-    // Null if there is none.
-    peer_request* take(peer_volume& target, peer_request::kind what);
+    // Null if there is none. The operation is a write or a read, as the kind suggests.
+    peer_request* take(peer_volume& target, peer_request::kind what, std::uint64_t sector,
+                       std::uint32_t size, std::uint64_t block_id = wire::block_id_resync);
+    // The same for a request of the peer. Without one the link is dropped.
+    peer_request* take_or_drop(peer_volume& target, peer_request::kind what, std::uint64_t sector,
+                               std::uint32_t size, std::uint64_t block_id = wire::block_id_resync);
+    // Hands the request to the local disk.
+    static void submit(peer_request& request, void (*done)(peer_request&, int error));
     void release(peer_request& request);
 
     // For what is to be read. False: there is none to spare now.

@@ -22,12 +22,10 @@ void peer_writes::write_received(peer_volume& target, const wire::data_header& h
     if (!peer_.requests.check_range(target, command::data, head.sector, size)) {
         return;
     }
-    peer_request* write = peer_.requests.take(target, peer_request::kind::write);
+    peer_request* write =
+        peer_.requests.take(target, peer_request::kind::write, head.sector, size, head.block_id);
     LOCKSTEP_CHECK(write != nullptr); // place_data() kept some back
     write->op = size == 0 ? disk_request::operation::flush : disk_request::operation::write;
-    write->sector = head.sector;
-    write->size = size;
-    write->block_id = head.block_id;
     write->sequence = head.sequence;
     write->flags = head.flags;
     write->buffer = std::move(data);
@@ -39,18 +37,15 @@ void peer_writes::discard_received(peer_volume& target, command code,
     if (!peer_.requests.check_range(target, code, discard.sector, discard.size_bytes)) {
         return;
     }
-    peer_request* write = peer_.requests.take(target, peer_request::kind::write);
+    peer_request* write = peer_.requests.take_or_drop(
+        target, peer_request::kind::write, discard.sector, discard.size_bytes, discard.block_id);
     if (write == nullptr) {
-        peer_.reconnect("too many requests of the peer");
         return;
     }
     // Deterministic on both sides: zeros, deallocated where that may be.
     write->op = code == command::trim && peer_.link.rules.has_write_zeroes()
                     ? disk_request::operation::discard
                     : disk_request::operation::write_zeroes;
-    write->sector = discard.sector;
-    write->size = discard.size_bytes;
-    write->block_id = discard.block_id;
     write->sequence = discard.sequence;
     write->flags = discard.flags;
     received(*write);
@@ -62,11 +57,8 @@ void peer_writes::refuse(volume_number number, std::uint64_t sector, std::uint32
     if (!peer_.epochs.add_refused() || block_id == 0) {
         return; // an empty one only ends an epoch: see transfer_log::send_empty_writes()
     }
-    wire::block_ack ack;
-    ack.sector = sector;
-    ack.block_id = block_id;
-    ack.size_bytes = size;
-    peer_.link.send(channel::meta, number, command::neg_ack, ack);
+    peer_.link.send(channel::meta, number, command::neg_ack,
+                    wire::block_ack{sector, block_id, size, 0});
 }
 
 void peer_writes::received(peer_request& write) {
@@ -297,28 +289,12 @@ void peer_writes::begin_flush(peer_request& flush) {
 }
 
 void peer_writes::submit(peer_request& write) {
-    peer_volume& target = *write.target;
-    disk_request& out = write.disk;
-    out = {};
-    out.op = write.op;
-    out.device = backing::data;
-    out.fua = (write.flags & data_flag::fua) != 0;
-    out.may_unmap = (write.flags & data_flag::discard) != 0;
-    out.offset = write.sector * 512;
-    out.size = write.size;
-    out.memory = write.buffer.data();
-    out.owner = &write;
-    out.finished = [](disk_request& request, int error) {
-        auto& finished = *static_cast<peer_request*>(request.owner);
-        --finished.target->own.counters.local_pending;
-        finished.target->peer.writes.done(finished, error);
-    };
-    target.own.counters.written_sectors += write.sectors();
-    for (peer_volume* each : target.own.at) {
+    for (peer_volume* each : write.target->own.at) {
         each->pace.throttle().application_used(write.sectors());
     }
-    ++target.own.counters.local_pending;
-    target.own.disk->submit(out);
+    peer_requests::submit(write, [](peer_request& ended, int error) {
+        ended.target->peer.writes.done(ended, error);
+    });
 }
 
 void peer_writes::done(peer_request& write, int error) {

@@ -59,7 +59,6 @@ public:
     // --- shared with reads and verify ---
     // A request that waited for an overlap or a buffer may try again.
     void retry(peer_request& request);
-    void submit_read(peer_request& request, void (*when_done)(disk_request&, int));
 
 private:
     void configure_pace(peer_volume& target);

@@ -32,15 +32,11 @@ void resync_runner::serve_request(peer_volume& target, const wire::digest_reques
         peer_.protocol_error("a resync request past the end of the device");
         return;
     }
-    peer_request* read = peer_.requests.take(target, peer_request::kind::resync_read);
+    peer_request* read = peer_.requests.take_or_drop(
+        target, peer_request::kind::resync_read, request.block.sector, request.block.size_bytes);
     if (read == nullptr) {
-        peer_.reconnect("too many requests of the peer");
         return;
     }
-    read->op = disk_request::operation::read;
-    read->sector = request.block.sector;
-    read->size = request.block.size_bytes;
-    read->block_id = wire::block_id_resync;
     read->thin = thin;
     read->digest = request.of_block;
     ++target.counters.unacked;
@@ -146,28 +142,9 @@ void resync_runner::retry(peer_request& request) {
         target.own.reads_waiting.push_back(request);
         return;
     }
-    submit_read(request, [](disk_request& done, int error) {
-        auto& ended = *static_cast<peer_request*>(done.owner);
-        --ended.target->own.counters.local_pending;
+    peer_requests::submit(request, [](peer_request& ended, int error) {
         ended.target->peer.resync.read_done(ended, error);
     });
-}
-
-void resync_runner::submit_read(peer_request& request, void (*when_done)(disk_request&, int)) {
-    peer_volume& target = *request.target;
-    disk_request& out = request.disk;
-    out = {};
-    out.op = disk_request::operation::read;
-    out.device = backing::data;
-    out.resync = true;
-    out.offset = request.sector * 512;
-    out.size = request.size;
-    out.memory = request.buffer.data();
-    out.owner = &request;
-    out.finished = when_done;
-    target.own.counters.read_sectors += request.sectors();
-    ++target.own.counters.local_pending;
-    target.own.disk->submit(out);
 }
 
 void resync_runner::read_done(peer_request& request, int error) {
@@ -219,13 +196,8 @@ void resync_runner::answer_request(peer_request& request, int error) {
         peer_.link.send(channel::data, target.number, command::rs_deallocated,
                         wire::block_range{request.sector, request.size, 0});
     } else {
-        wire::data_header head;
-        head.sector = request.sector;
-        head.block_id = wire::block_id_resync;
-        target.counters.sent_sectors += request.sectors();
-        const auto digest = digest_of(peer_.handshake.integrity_algorithm(), data);
-        peer_.link.send_data(target.number, command::rs_data_reply, head, digest, data.data(),
-                             request.size, request.buffer);
+        peer_.link.send_data(target, command::rs_data_reply,
+                             {request.sector, wire::block_id_resync}, data, request.buffer);
     }
     // The reply is in the queue: writes in this block may follow it.
     peer_.requests.release(request);

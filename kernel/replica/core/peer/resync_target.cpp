@@ -183,21 +183,12 @@ void resync_runner::send_request(peer_volume& target, std::uint64_t sector, std:
         (compares_ranges() &&
          target.run.ranges.is_wanted(target.bits(), sector / bitmap::sectors_per_bit,
                                      context_.memory.checksum_blocks_min));
-    if (!by_checksum) {
-        peer_request* asked = peer_.requests.take(target, peer_request::kind::resync_request);
-        LOCKSTEP_CHECK(asked != nullptr);
-        asked->sector = sector;
-        asked->size = size;
-        ask_for_data(*asked);
-        return;
-    }
-    peer_request* read = peer_.requests.take(target, peer_request::kind::checksum_read);
-    LOCKSTEP_CHECK(read != nullptr);
-    read->op = disk_request::operation::read;
-    read->sector = sector;
-    read->size = size;
-    read->block_id = wire::block_id_resync;
-    retry(*read);
+    peer_request* const request = peer_.requests.take(
+        target,
+        by_checksum ? peer_request::kind::checksum_read : peer_request::kind::resync_request,
+        sector, size);
+    LOCKSTEP_CHECK(request != nullptr);
+    by_checksum ? retry(*request) : ask_for_data(*request);
 }
 
 bool resync_runner::give_back_asked(peer_volume& target, std::uint64_t sector, std::uint32_t size) {
@@ -236,12 +227,9 @@ void resync_runner::reply_received(peer_volume& target, const wire::data_header&
     if (!give_back_asked(target, head.sector, size)) {
         return;
     }
-    peer_request* write = peer_.requests.take(target, peer_request::kind::resync_write);
+    peer_request* write =
+        peer_.requests.take(target, peer_request::kind::resync_write, head.sector, size);
     LOCKSTEP_CHECK(write != nullptr); // place_data() kept some back
-    write->op = disk_request::operation::write;
-    write->sector = head.sector;
-    write->size = size;
-    write->block_id = wire::block_id_resync;
     write->acknowledge = acknowledge;
     write->buffer = std::move(data);
     ++target.counters.unacked;
@@ -260,17 +248,14 @@ void resync_runner::deallocated_received(peer_volume& target, const wire::block_
     if (!give_back_asked(target, range.sector, range.size_bytes)) {
         return;
     }
-    peer_request* write = peer_.requests.take(target, peer_request::kind::resync_write);
+    peer_request* write = peer_.requests.take_or_drop(target, peer_request::kind::resync_write,
+                                                      range.sector, range.size_bytes);
     if (write == nullptr) {
-        peer_.reconnect("too many requests of the peer");
         return;
     }
     target.pace.not_transferred(range.size_bytes / 512);
     // Zeroes for certain, deallocated where the device can.
     write->op = disk_request::operation::write_zeroes;
-    write->sector = range.sector;
-    write->size = range.size_bytes;
-    write->block_id = wire::block_id_resync;
     ++target.counters.unacked;
     admit_write(*write);
 }
@@ -288,24 +273,9 @@ void resync_runner::admit_write(peer_request& write) {
         return;
     }
     target.own.in_flight.insert(write.interval, write.sector, write.sectors());
-    disk_request& out = write.disk;
-    out = {};
-    out.op = write.op;
-    out.device = backing::data;
-    out.resync = true;
-    out.may_unmap = true;
-    out.offset = write.sector * 512;
-    out.size = write.size;
-    out.memory = write.buffer.data();
-    out.owner = &write;
-    out.finished = [](disk_request& request, int error) {
-        auto& done = *static_cast<peer_request*>(request.owner);
-        --done.target->own.counters.local_pending;
-        done.target->peer.resync.write_done(done, error);
-    };
-    target.own.counters.written_sectors += write.sectors();
-    ++target.own.counters.local_pending;
-    target.own.disk->submit(out);
+    peer_requests::submit(write, [](peer_request& ended, int error) {
+        ended.target->peer.resync.write_done(ended, error);
+    });
 }
 
 void resync_runner::write_done(peer_request& write, int error) {

@@ -30,16 +30,9 @@ std::uint32_t data_flags(const app_request& write, const peer& to) {
         flags |= data_flag::may_set_in_sync;
     }
     if (rules.has_ack_flags()) {
-        switch (write.at[to.id].ack) {
-        case wanted_ack::none:
-            break;
-        case wanted_ack::receive:
-            flags |= data_flag::send_receive_ack;
-            break;
-        case wanted_ack::write:
-            flags |= data_flag::send_write_ack;
-            break;
-        }
+        const wanted_ack ack = write.at[to.id].ack;
+        flags |= ack == wanted_ack::receive ? data_flag::send_receive_ack : 0;
+        flags |= ack == wanted_ack::write ? data_flag::send_write_ack : 0;
     }
     return flags;
 }
@@ -130,50 +123,24 @@ void sent_writes::send(app_request& write, bool own_disk_counts) {
 }
 
 void sent_writes::send_packet(app_request& write) {
-    volume& target = *write.target;
+    peer_volume& there = peer_.of(*write.target);
+    wire::data_header head{write.sector, write.block_id, ++there.sequence,
+                           data_flags(write, peer_)};
     if (write.op == io_request::operation::write) {
-        wire::data_header head;
-        head.sector = write.sector;
-        head.block_id = write.block_id;
-        head.sequence = ++peer_.of(*write.target).sequence;
-        head.flags = data_flags(write, peer_);
-        const auto digest =
-            digest_of(peer_.handshake.integrity_algorithm(), {write.memory, write.size});
-        peer_.link.send_data(target.number, command::data, head, digest, write.memory, write.size,
-                             write.buffer, &write);
+        peer_.link.send_data(there, command::data, head, {write.memory, write.size}, write.buffer,
+                             &write);
         return;
     }
     if (write.op == io_request::operation::discard || peer_takes_zeroes()) {
-        send_discard(write);
+        peer_.link.send(
+            channel::data, there.number,
+            write.op == io_request::operation::discard ? command::trim : command::zeroes,
+            wire::discard{head.sector, head.block_id, head.sequence, head.flags, write.size});
     } else {
-        send_zeroes_as_data(write);
+        alignas(4096) static const std::array<std::byte, max_io_bytes> zeroes{};
+        head.flags &= ~(data_flag::zeroes | data_flag::discard);
+        peer_.link.send_data(there, command::data, head, {zeroes.data(), write.size}, {});
     }
-}
-
-void sent_writes::send_discard(app_request& write) {
-    wire::discard out;
-    out.sector = write.sector;
-    out.block_id = write.block_id;
-    out.sequence = ++peer_.of(*write.target).sequence;
-    out.flags = data_flags(write, peer_);
-    out.size_bytes = write.size;
-    peer_.link.send(channel::data, write.target->number,
-                    write.op == io_request::operation::discard ? command::trim : command::zeroes,
-                    out);
-    handed_over(write);
-}
-
-void sent_writes::send_zeroes_as_data(app_request& write) {
-    alignas(4096) static const std::array<std::byte, max_io_bytes> zeroes{};
-    wire::data_header head;
-    head.sector = write.sector;
-    head.block_id = write.block_id;
-    head.sequence = ++peer_.of(*write.target).sequence;
-    head.flags = data_flags(write, peer_) & ~(data_flag::zeroes | data_flag::discard);
-    const auto digest =
-        digest_of(peer_.handshake.integrity_algorithm(), {zeroes.data(), write.size});
-    peer_.link.send_data(write.target->number, command::data, head, digest, zeroes.data(),
-                         write.size, {});
     handed_over(write);
 }
 

@@ -59,8 +59,6 @@ public:
 private:
     wanted_ack wanted_ack_of(bool when_written) const;
     void send_packet(app_request& write);
-    void send_discard(app_request& write);
-    void send_zeroes_as_data(app_request& write);
 
     peer& peer_;
     resource_context& context_;

@@ -422,10 +422,8 @@ void transfer_log::send_empty_writes(request_list& received) {
                 open.requests.push_back(*write);
             }
         }
-        wire::data_header head;
-        head.sequence = ++peer_.of(*each).sequence;
-        peer_.link.send_data(number, wire::command::data, head,
-                             digest_of(peer_.handshake.integrity_algorithm(), {}), nullptr, 0, {});
+        peer_volume& there = peer_.of(*each);
+        peer_.link.send_data(there, wire::command::data, {.sequence = ++there.sequence}, {}, {});
         close_current();
     }
 }

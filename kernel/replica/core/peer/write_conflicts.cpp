@@ -99,9 +99,7 @@ void write_conflicts::retry(app_request& write) {
 
 void write_conflicts::begin_behind(app_request& write) {
     volume& target = *write.target;
-    if (write.interval.linked()) {
-        target.in_flight.erase(write.interval);
-    }
+    target.release_range(write.interval);
     write.postponed = false;
     write.started = false;
     write.on_disk_only = write.local != local_part::none;

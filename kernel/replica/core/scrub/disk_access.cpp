@@ -59,15 +59,13 @@ void answer(peer_request& request, int error) {
     }
 }
 
-void disk_answered(disk_request& done, int error) {
+void disk_answered(peer_request& request, int error) {
     using failed = disk_management::failed_operation;
-    auto& request = *static_cast<peer_request*>(done.owner);
     volume& target = request.target->own;
-    --target.counters.local_pending;
     if (error != 0 && target.has_disk()) {
         target.disk->mark_for_all(request.sector, request.sectors());
         target.context.scrubs.disks.io_error(
-            target, done.op == disk_request::operation::read ? failed::read : failed::write,
+            target, request.op == disk_request::operation::read ? failed::read : failed::write,
             request.sector, error);
     }
     answer(request, error);
@@ -92,7 +90,7 @@ void record(volume& target, const wire::scrub_request& said) {
     }
     there.has_differences =
         said.differing != 0 || (there.has_differences && there.bits().weight() != 0);
-    target.disk->store_bitmap([](bool) {});
+    target.disk->store_bitmap();
     context.plane->states.reconsider(*target.owner);
     context.world.changed();
 }
@@ -105,10 +103,7 @@ std::uint64_t hash_of(const_byte_span block) {
 }
 
 void send_block(peer_volume& to, const wire::data_header& head, const buffer_ref& block) {
-    to.counters.sent_sectors += block.size() / 512;
-    to.peer.link.send_data(to.number, wire::command::scrub_data, head,
-                           digest_of(to.peer.handshake.integrity_algorithm(), block.bytes()),
-                           block.data(), block.size(), block);
+    to.peer.link.send_data(to, wire::command::scrub_data, head, block.bytes(), block);
 }
 
 // Without a free request there is no answer, and the job times out.
@@ -117,11 +112,8 @@ void serve(peer_volume& there, kind whose, const wire::scrub_request& asked) {
         if (whose == kind::own_scrub || may_lead(there)) {
             record(there.own, asked);
         }
-    } else if (peer_request* const read = there.peer.requests.take(there, whose)) {
-        read->op = disk_request::operation::read;
-        read->sector = asked.sector;
-        read->size = asked.bytes;
-        read->block_id = asked.id;
+    } else if (peer_request* const read =
+                   there.peer.requests.take(there, whose, asked.sector, asked.bytes, asked.id)) {
         read->flags = asked.op;
         retry(*read);
     }
@@ -139,19 +131,18 @@ void retry(peer_request& read) {
     } else if (!read.buffer && !there.peer.requests.find_buffer(read)) {
         there.own.reads_waiting.push_back(read);
     } else {
-        there.peer.resync.submit_read(read, disk_answered);
+        peer_requests::submit(read, disk_answered);
     }
 }
 
 // The block gets the content that it should have had, so no log or bitmap has to know.
 void repair(peer_volume& there, kind whose, const wire::data_header& head, buffer_ref block) {
-    peer_request* const write = there.peer.requests.take(there, whose);
+    peer_request* const write =
+        there.peer.requests.take(there, whose, head.sector, block.size(), head.block_id);
     if (write == nullptr) {
         return;
     }
-    write->sector = head.sector;
-    write->size = block.size();
-    write->block_id = head.block_id;
+    write->op = disk_request::operation::write;
     write->buffer = std::move(block);
     // A repair that waited could be overtaken by a later write.
     if (!is_allowed(*write) ||
@@ -160,16 +151,8 @@ void repair(peer_volume& there, kind whose, const wire::data_header& head, buffe
         return;
     }
     there.own.in_flight.insert(write->interval, write->sector, write->sectors());
-    disk_request& out = write->disk;
-    out.op = disk_request::operation::write;
-    out.fua = out.resync = true;
-    out.offset = write->sector * 512;
-    out.size = write->size;
-    out.memory = write->buffer.data();
-    out.owner = write;
-    out.finished = disk_answered;
-    ++there.own.counters.local_pending;
-    there.own.disk->submit(out);
+    write->flags = wire::data_flag::fua;
+    peer_requests::submit(*write, disk_answered);
 }
 
 } // namespace lockstep::replica::scrub

@@ -142,7 +142,7 @@ static void close(peer& remote, connection why) {
         }
         update_records(*each); // a detach may follow at once
         if (each->has_disk()) {
-            each->disk->store_bitmap([](bool) {});
+            each->disk->store_bitmap();
         }
     }
     if (before.stands_alone) {

@@ -171,11 +171,8 @@ void send_forward_data(peer& remote, const io_request& request, std::uint64_t id
     const wire::data_header head{
         request.offset / 512, id, 0,
         request.op == io_request::operation::read ? wire::forward_flag_reply : 0};
-    remote.find(request.volume)->counters.sent_sectors += request.size / 512;
-    remote.link.send_data(
-        request.volume, wire::command::forward_data, head,
-        digest_of(remote.handshake.integrity_algorithm(), {request.buffer.data(), request.size}),
-        request.buffer.data(), request.size, request.buffer);
+    remote.link.send_data(*remote.find(request.volume), wire::command::forward_data, head,
+                          {request.buffer.data(), request.size}, request.buffer);
 }
 
 } // namespace lockstep::replica::mesh

@@ -157,7 +157,7 @@ void open_write_list::clear_marks(peer_volume& peer_device) {
     });
     if (peer_device.bits().weight() == 0 && !device.disk->storing_bitmap() &&
         device.move == nullptr) {
-        device.disk->store_bitmap([](bool) {});
+        device.disk->store_bitmap();
     }
     schedule_of(resource_).changed_if(peer_device.bits().weight() != before);
 }

@@ -69,7 +69,7 @@ bool pass_error_on(volume& device, disk_management::failed_operation what, std::
     if (may_be_completed && what == write) {
         set_disk(device, disk::inconsistent);
     }
-    device.disk->store_bitmap([](bool) {});
+    device.disk->store_bitmap();
     return true;
 }
 

@@ -33,7 +33,7 @@ void end_run(peer_volume& peer_device) {
     peer_device.peer.resync.abandon(peer_device);
     peer_device.peer.verify.link_lost(peer_device);
     if (has_copied && peer_device.own.has_disk()) {
-        peer_device.own.disk->store_bitmap([](bool) {});
+        peer_device.own.disk->store_bitmap();
     }
 }
 

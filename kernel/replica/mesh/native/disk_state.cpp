@@ -106,7 +106,7 @@ void distrust_if_restored(peer_volume& peer_device, const report& received) {
     end_runs(device);
     device.disk->mark_for_all(0, device.size_sectors);
     if (device.move == nullptr) {
-        device.disk->store_bitmap([](bool) {});
+        device.disk->store_bitmap();
     }
     resource.checkpoints.note_full_resync(peer_device);
 }
