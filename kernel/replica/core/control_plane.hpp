@@ -24,6 +24,8 @@
 
 namespace lockstep::replica {
 
+struct arrival;
+
 enum class write_answer : std::uint8_t {
     acknowledged,
     refused,
@@ -149,8 +151,7 @@ struct link_rules {
     // On a live connection, by a command here or by the peer's PROTOCOL_UPDATE.
     virtual void net_options_changed(peer&) const {}
     // The plane sees each packet but DATA first. False: the data path handles the packet.
-    virtual bool packet_received(peer& from, channel which, const wire::header& head,
-                                 const_byte_span payload) const = 0;
+    virtual bool packet_received(const arrival& packet, channel which) const = 0;
     virtual bool data_received(peer_volume& from, wire::command code, const wire::data_header& head,
                                buffer_ref& data) const = 0;
     // True: the end of the connection was expected, and has been handled.

@@ -44,9 +44,8 @@ struct mesh_links final : link_rules {
         schedule_of(remote).changed_if(remote.net.allow_two_primaries); // a grant may be due
     }
 
-    bool packet_received(peer& sender, channel, const wire::header& head,
-                         const_byte_span payload) const override {
-        const arrival packet{sender, head, payload};
+    bool packet_received(const arrival& packet, channel) const override {
+        peer& sender = packet.from;
         return !sender.handshake.before_parameters() &&
                (protocol_of(sender).packet_received(packet) || stream_packet_received(packet));
     }

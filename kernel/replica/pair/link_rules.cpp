@@ -90,11 +90,17 @@ bool for_own_volume(const arrival& packet, Use use) {
     return there == nullptr || packet.as<Payload>([&](const Payload& said) { use(*there, said); });
 }
 
+template <class Part, class Payload>
+bool for_own_volume(const arrival& packet, Part& part,
+                    void (Part::*use)(peer_volume&, const Payload&)) {
+    peer_volume* const there = packet.from.receiver.addressed(packet.head, log_level::info);
+    return there == nullptr || packet.to(part, use, *there);
+}
+
 bool report_received(const arrival& packet, pair_control& own) {
     switch (packet.head.code) {
     case command::conn_st_chg_req:
-        return packet.as<wire::state_request>(
-            [&](const auto& request) { own.commands.connection_request_received(request); });
+        return packet.to(own.commands, &command_queue::connection_request_received);
     case command::state_chg_req:
         return packet.as<wire::state_request>([&](const auto& request) {
             peer_volume* const there = packet.from.receiver.addressed(packet.head, log_level::info);
@@ -110,18 +116,11 @@ bool report_received(const arrival& packet, pair_control& own) {
             own.sizes.received(there, said);
         });
     case command::uuids:
-        return for_own_volume<wire::uuids>(packet, [&](peer_volume& there, const auto& said) {
-            own.handshake.uuids_received(there, said);
-        });
+        return for_own_volume(packet, own.handshake, &volume_handshake::uuids_received);
     case command::uuids110:
-        return for_own_volume<wire::uuids110>(packet, [&](peer_volume& there, const auto& said) {
-            own.reports.uuids_received(there, said);
-        });
+        return for_own_volume(packet, own.reports, &numbered_reports::uuids_received);
     case command::current_uuid:
-        return for_own_volume<wire::current_uuid>(
-            packet, [&](peer_volume& there, const auto& said) {
-                own.reports.current_uuid_received(there, said);
-            });
+        return for_own_volume(packet, own.reports, &numbered_reports::current_uuid_received);
     case command::sync_uuid:
         return for_own_volume<wire::sync_uuid>(packet, [&](peer_volume& there, const auto& said) {
             own.resyncs.sync_uuid_received(there, said.value);
@@ -176,9 +175,8 @@ struct pair_links final : link_rules {
         }
     }
 
-    bool packet_received(peer& from, channel which, const wire::header& head,
-                         const_byte_span payload) const override {
-        const arrival packet{from, head, payload};
+    bool packet_received(const arrival& packet, channel which) const override {
+        peer& from = packet.from;
         pair_control& own = pair_of(from.all);
         if (which == channel::meta) {
             return answer_received(packet, own);

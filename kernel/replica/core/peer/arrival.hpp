@@ -22,6 +22,15 @@ struct arrival {
         return true;
     }
 
+    // The same for a method, whose last parameter gives the type of the payload.
+    template <class Part, class Payload>
+    bool to(Part& part, void (Part::*use)(const Payload&)) const {
+        return as<Payload>([&](const Payload& said) { (part.*use)(said); });
+    }
+    template <class Part, class Payload>
+    bool to(Part& part, void (Part::*use)(peer_volume&, const Payload&), peer_volume& there) const {
+        return as<Payload>([&](const Payload& said) { (part.*use)(there, said); });
+    }
     // Ignores a packet for a volume that this node does not have.
     template <class Payload>
     bool for_volume(void (*use)(peer_volume&, const Payload&)) const {

@@ -331,7 +331,7 @@ void peer_writes::done(peer_request& write, int error) {
             peer_.link.rules.has_resync_ids() ? command::write_ack_in_sync : command::rs_write_ack;
         peer_.requests.send_ack(write, in_sync ? ack_in_sync : command::write_ack);
         if (in_sync) {
-            peer_.resync.bits_cleared(target);
+            peer_.resync.check_finished(target);
         }
     }
     left_epoch(write);

@@ -126,15 +126,10 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
     }
 }
 
-template <class X, class Use>
-void receiver::with(const wire::header& head, const_byte_span payload, Use use) {
-    arrival{peer_, head, payload}.as<X>(use);
-}
-
 void receiver::packet(channel which, const wire::header& head, const_byte_span payload) {
     if (!wire::has_earlier_form(head.code, peer_.link.rules)) {
         dispatch(which, head, payload);
-        count_writes(head, payload);
+        count_writes({peer_, head, payload});
         return;
     }
     const auto earlier = wire::to_earlier_form(head.code, payload, peer_.link.rules);
@@ -149,123 +144,90 @@ void receiver::packet(channel which, const wire::header& head, const_byte_span p
     }
 }
 
-void receiver::count_writes(const wire::header& head, const_byte_span payload) {
+void receiver::count_writes(const arrival& packet) {
     if (!peer_.link.up || !peer_.link.rules.has_resync_dagtag()) {
         return;
     }
-    if (head.code == command::dagtag) {
-        with<wire::dagtag>(head, payload,
-                           [this](const auto& said) { early_.reached(said.position); });
-    } else if (head.code == command::trim || head.code == command::zeroes) {
-        with<wire::discard>(
-            head, payload, [this](const auto& said) { early_.writes_came(said.size_bytes / 512); });
+    if (packet.head.code == command::dagtag) {
+        packet.as<wire::dagtag>([this](const auto& said) { early_.reached(said.position); });
+    } else if (packet.head.code == command::trim || packet.head.code == command::zeroes) {
+        packet.as<wire::discard>(
+            [this](const auto& said) { early_.writes_came(said.size_bytes / 512); });
     }
 }
 
 void receiver::dispatch(channel which, const wire::header& head, const_byte_span payload) {
-    if (context_.plane->links.packet_received(peer_, which, head, payload)) {
+    const arrival packet{peer_, head, payload};
+    if (context_.plane->links.packet_received(packet, which)) {
         return;
     }
-    if (which == channel::meta) {
-        meta_channel(head, payload);
-    } else if (peer_.handshake.before_parameters()) {
-        during_handshake(head, payload);
-    } else {
-        data_channel(head, payload);
-    }
-}
-
-void receiver::during_handshake(const wire::header& head, const_byte_span payload) {
-    switch (head.code) {
-    case command::connection_features:
-        with<wire::connection_features>(head, payload, [&](const auto& features) {
-            peer_.handshake.features_received(features, payload);
-        });
-        return;
-    case command::auth_challenge:
-        with<wire::auth_challenge>(head, payload, [&](const auto& challenge) {
-            peer_.handshake.challenge_received(challenge);
-        });
-        return;
-    case command::auth_response:
-        with<wire::auth_response>(head, payload, [&](const auto& response) {
-            peer_.handshake.response_received(response);
-        });
-        return;
-    default:
-        break;
-    }
-    if (!peer_.handshake.awaits_proposal()) {
-        peer_.handshake.unexpected(head.code);
-    } else if (head.code == command::protocol) {
-        data_channel(head, payload); // the peer repeats all other packets after its proposal
-    }
-}
-
-void receiver::data_channel(const wire::header& head, const_byte_span payload) {
-    switch (head.code) {
-    case command::use_notice:
-        with<wire::use_notice>(head, payload, [&](const auto& said) { peer_.use.received = said; });
-        return;
-    case command::security_notice:
-        with<wire::security_notice>(head, payload,
-                                    [&](const auto& said) { peer_.security.received(said); });
-        return;
-    case command::protocol:
-    case command::protocol_update:
-        with<wire::connection_settings>(head, payload, [&](const auto& settings) {
-            if (head.code == command::protocol) {
-                peer_.handshake.protocol_received(settings);
-            } else {
-                peer_.handshake.protocol_update_received(settings);
-            }
-        });
-        return;
-    case command::barrier:
-        with<wire::barrier>(head, payload,
-                            [&](const auto& barrier) { peer_.epochs.barrier_received(barrier); });
-        return;
-    case command::unplug_remote:
-        peer_.epochs.hurry();
-        return;
-    case command::delay_probe:
-    case command::enable_replication:
-    case command::dagtag: // these two are for those who have a third node to think of
-    case command::peer_dagtag:
-        return;
-    case command::connection_features:
-    case command::auth_challenge:
-    case command::auth_response:
-        peer_.handshake.unexpected(head.code);
-        return;
-    default:
-        break;
-    }
-    peer_volume* const target = addressed(head, log_level::info);
-    if (target == nullptr) {
-        packet_for_missing(head, payload);
-        return;
-    }
-    if (!volume_packet(head, *target, payload)) {
+    if (which == channel::data && peer_.handshake.before_parameters()) {
+        during_handshake(packet);
+    } else if (!(which == channel::meta ? meta_channel(packet) : data_channel(packet))) {
         peer_.protocol_error(std::string(wire::name(head.code)) + " was not expected now");
     }
 }
 
-// The peer has not heard yet that the volume is gone, and waits for an answer.
-void receiver::packet_for_missing(const wire::header& head, const_byte_span payload) {
-    switch (head.code) {
-    case command::trim:
-    case command::zeroes:
-        with<wire::discard>(head, payload, [&](const auto& discard) {
-            peer_.writes.refuse(head.volume, discard.sector, discard.size_bytes, discard.block_id);
-        });
-        return;
-    case command::data_request:
-        with<wire::block_request>(
-            head, payload, [&](const auto& request) { peer_.reads.refuse(head.volume, request); });
-        return;
+void receiver::during_handshake(const arrival& packet) {
+    const command code = packet.head.code;
+    if (code == command::connection_features) {
+        packet.as<wire::connection_features>(
+            [&](const auto& said) { peer_.handshake.features_received(said, packet.payload); });
+    } else if (code == command::auth_challenge) {
+        packet.to(peer_.handshake, &handshake::challenge_received);
+    } else if (code == command::auth_response) {
+        packet.to(peer_.handshake, &handshake::response_received);
+    } else if (!peer_.handshake.awaits_proposal()) {
+        peer_.handshake.unexpected(code);
+    } else if (code == command::protocol) {
+        data_channel(packet); // the peer repeats all other packets after its proposal
+    }
+}
+
+bool receiver::data_channel(const arrival& packet) {
+    switch (packet.head.code) {
+    case command::use_notice:
+        return packet.as<wire::use_notice>([&](const auto& said) { peer_.use.received = said; });
+    case command::security_notice:
+        return packet.to(peer_.security, &link_security::received);
+    case command::protocol:
+        return packet.to(peer_.handshake, &handshake::protocol_received);
+    case command::protocol_update:
+        return packet.to(peer_.handshake, &handshake::protocol_update_received);
+    case command::barrier:
+        return packet.to(peer_.epochs, &peer_epochs::barrier_received);
+    case command::unplug_remote:
+        peer_.epochs.hurry();
+        return true;
+    case command::delay_probe:
+    case command::enable_replication:
+    case command::dagtag: // these two are for those who have a third node to think of
+    case command::peer_dagtag:
+        return true;
+    case command::connection_features:
+    case command::auth_challenge:
+    case command::auth_response:
+        peer_.handshake.unexpected(packet.head.code);
+        return true;
     default:
-        return;
+        if (peer_volume* const target = addressed(packet.head, log_level::info)) {
+            return volume_packet(packet, *target);
+        }
+        packet_for_missing(packet);
+        return true;
+    }
+}
+
+// The peer has not heard yet that the volume is gone, and waits for an answer.
+void receiver::packet_for_missing(const arrival& packet) {
+    const wire::header& head = packet.head;
+    if (head.code == command::trim || head.code == command::zeroes) {
+        packet.as<wire::discard>([&](const auto& said) {
+            peer_.writes.refuse(head.volume, said.sector, said.size_bytes, said.block_id);
+        });
+    } else if (head.code == command::data_request) {
+        packet.as<wire::block_request>(
+            [&](const auto& said) { peer_.reads.refuse(head.volume, said); });
     }
 }
 
@@ -281,85 +243,58 @@ void receiver::data_for_missing(const wire::packet_stream& stream) {
     }
 }
 
-bool receiver::volume_packet(const wire::header& head, peer_volume& target,
-                             const_byte_span payload) {
-    switch (head.code) {
+bool receiver::volume_packet(const arrival& packet, peer_volume& target) {
+    const command code = packet.head.code;
+    switch (code) {
     case command::sync_param:
     case command::sync_param89:
-        with<wire::sync_settings>(head, payload, [&](const auto& settings) {
-            peer_.handshake.sync_settings_received(target, settings);
-        });
-        return true;
+        return packet.to(peer_.handshake, &handshake::sync_settings_received, target);
     case command::checkpoint:
-        with<wire::checkpoint>(head, payload,
-                               [&](const auto& said) { checkpoints_.received(target, said); });
-        return true;
+        return packet.to(checkpoints_, &checkpoints::received, target);
     case command::scrub_request:
-        with<wire::scrub_request>(head, payload,
-                                  [&](const auto& said) { scrub::request_received(target, said); });
-        return true;
+        return packet.for_volume(scrub::request_received);
     case command::scrub_reply:
-        with<wire::scrub_reply>(head, payload,
-                                [&](const auto& said) { scrub::reply_received(target, said); });
-        return true;
+        return packet.for_volume(scrub::reply_received);
     case command::trim:
     case command::zeroes:
-        with<wire::discard>(head, payload, [&](const auto& discard) {
-            peer_.writes.discard_received(target, head.code, discard);
-        });
-        return true;
+        return packet.as<wire::discard>(
+            [&](const auto& said) { peer_.writes.discard_received(target, code, said); });
     case command::data_request:
-        with<wire::block_request>(
-            head, payload, [&](const auto& request) { peer_.reads.requested(target, request); });
-        return true;
+        return packet.to(peer_.reads, &peer_reads::requested, target);
     case command::rs_data_request:
     case command::rs_thin_req:
-        with<wire::block_request>(head, payload, [&](const auto& request) {
-            peer_.resync.block_requested(target, request, head.code == command::rs_thin_req);
+        return packet.as<wire::block_request>([&](const auto& said) {
+            peer_.resync.serve_request(target, {said, {}}, code == command::rs_thin_req);
         });
-        return true;
     case command::csum_rs_request:
-        with<wire::digest_request>(head, payload, [&](const auto& request) {
-            peer_.resync.checksum_received(target, request);
-        });
-        return true;
+        return packet.to(peer_.resync, &resync_runner::checksum_received, target);
     case command::ov_request:
-        with<wire::block_request>(
-            head, payload, [&](const auto& request) { peer_.verify.requested(target, request); });
-        return true;
+        return packet.to(peer_.verify, &online_verify::requested, target);
     case command::ov_reply:
-        with<wire::digest_request>(
-            head, payload, [&](const auto& reply) { peer_.verify.reply_received(target, reply); });
-        return true;
+        return packet.to(peer_.verify, &online_verify::reply_received, target);
     case command::bitmap:
     case command::compressed_bitmap:
-        peer_.exchange.packet_received(target, head.code, payload);
+        peer_.exchange.packet_received(target, code, packet.payload);
         return true;
     case command::out_of_sync:
-        with<wire::block_range>(head, payload, [&](const auto& range) {
-            peer_.writes.out_of_sync_received(target, range);
-        });
-        return true;
+        return packet.to(peer_.writes, &peer_writes::out_of_sync_received, target);
     case command::rs_deallocated:
-        with<wire::block_range>(head, payload, [&](const auto& range) {
-            peer_.resync.deallocated_received(target, range);
-        });
-        return true;
+        return packet.to(peer_.resync, &resync_runner::deallocated_received, target);
     default:
         return false;
     }
 }
 
-void receiver::meta_channel(const wire::header& head, const_byte_span payload) {
+bool receiver::meta_channel(const arrival& packet) {
     peer_.keepalive.meta_received();
-    switch (head.code) {
+    switch (packet.head.code) {
     case command::ping:
         peer_.lease.peer_asked();
         peer_.link.send_empty(channel::meta, 0, command::ping_ack);
-        return;
+        return true;
     case command::ping_ack:
         peer_.keepalive.ping_answered();
-        return;
+        return true;
     case command::delay_probe:
     case command::peer_ack: // these two tell of a third node
     case command::peers_in_sync:
@@ -368,61 +303,57 @@ void receiver::meta_channel(const wire::header& head, const_byte_span payload) {
     case command::twopc_retry:
     case command::state_chg_reply:
     case command::conn_st_chg_reply:
-        return;
+        return true;
     case command::confirm_stable:
-        with<wire::confirm_stable>(
-            head, payload, [&](const auto& writes) { peer_.sent.confirmed_stable(writes); });
-        return;
+        return packet.to(peer_.sent, &sent_writes::confirmed_stable);
     case command::barrier_ack:
-        with<wire::barrier_ack>(
-            head, payload, [&](const auto& ack) { peer_.transfers.barrier_acknowledged(ack); });
-        return;
+        return packet.as<wire::barrier_ack>(
+            [&](const auto& ack) { peer_.transfers.barrier_acknowledged(ack); });
     default:
         break;
     }
-    peer_volume* const target = addressed(head, log_level::info);
+    bool is_known = true;
     // What the peer had sent before it removed its volume answers nothing any more.
-    if (target == nullptr || target->lacks_it()) {
-        return;
+    if (peer_volume* const target = addressed(packet.head, log_level::info);
+        target != nullptr && !target->lacks_it()) {
+        packet.as<wire::block_ack>(
+            [&](const auto& ack) { is_known = acknowledgement(packet.head.code, *target, ack); });
     }
-    with<wire::block_ack>(head, payload,
-                          [&](const auto& ack) { acknowledgement(head, *target, ack); });
+    return is_known;
 }
 
-void receiver::acknowledgement(const wire::header& head, peer_volume& target,
-                               const wire::block_ack& ack) {
+bool receiver::acknowledgement(command code, peer_volume& target, const wire::block_ack& ack) {
     peer_.conflicts.sequence_seen(target, ack.sequence);
-    switch (head.code) {
+    switch (code) {
+    case command::rs_write_ack:
+    case command::neg_ack:
+        if (ack.block_id == wire::block_id_resync) {
+            peer_.resync.write_acknowledged(target, ack, code == command::rs_write_ack);
+            return true;
+        }
+        [[fallthrough]];
     case command::recv_ack:
     case command::write_ack:
     case command::superseded:
     case command::retry_write:
-        peer_.sent.acknowledged(target.own, head.code, ack);
-        return;
-    case command::rs_write_ack:
-    case command::neg_ack:
-        if (ack.block_id == wire::block_id_resync) {
-            peer_.resync.write_acknowledged(target, ack, head.code == command::rs_write_ack);
-        } else {
-            peer_.sent.acknowledged(target.own, head.code, ack);
-        }
-        return;
+        peer_.sent.acknowledged(target.own, code, ack);
+        return true;
     case command::neg_dreply:
         read_path_.refused(target, ack);
-        return;
+        return true;
     case command::neg_rs_dreply:
     case command::rs_cancel:
     case command::rs_cancel_ahead:
-        peer_.resync.refused(target, ack, head.code != command::neg_rs_dreply);
-        return;
+        peer_.resync.refused(target, ack, code != command::neg_rs_dreply);
+        return true;
     case command::rs_is_in_sync:
         peer_.resync.in_sync_received(target, ack);
-        return;
+        return true;
     case command::ov_result:
         peer_.verify.result_received(target, ack);
-        return;
+        return true;
     default:
-        peer_.protocol_error(std::string(wire::name(head.code)) + " was not expected now");
+        return false;
     }
 }
 

@@ -10,6 +10,8 @@
 
 namespace lockstep::replica {
 
+struct arrival;
+
 class receiver {
 public:
     receiver(peer& from, read_path& reads, replica::checkpoints& tracker);
@@ -30,18 +32,16 @@ public:
     peer_volume* addressed(const wire::header& head, log_level severity);
 
 private:
-    // Hands the payload to `use`, or drops the connection if it is malformed.
-    template <class X, class Use>
-    void with(const wire::header& head, const_byte_span payload, Use use);
     void dispatch_data(wire::packet_stream& stream);
-    void count_writes(const wire::header& head, const_byte_span payload);
-    void data_channel(const wire::header& head, const_byte_span payload);
-    void meta_channel(const wire::header& head, const_byte_span payload);
-    void during_handshake(const wire::header& head, const_byte_span payload);
-    void packet_for_missing(const wire::header& head, const_byte_span payload);
+    void count_writes(const arrival& packet);
+    // False: the packet was not expected.
+    bool data_channel(const arrival& packet);
+    bool meta_channel(const arrival& packet);
+    bool volume_packet(const arrival& packet, peer_volume& target);
+    bool acknowledgement(wire::command code, peer_volume& target, const wire::block_ack& ack);
+    void during_handshake(const arrival& packet);
+    void packet_for_missing(const arrival& packet);
     void data_for_missing(const wire::packet_stream& stream);
-    bool volume_packet(const wire::header& head, peer_volume& target, const_byte_span payload);
-    void acknowledgement(const wire::header& head, peer_volume& target, const wire::block_ack& ack);
     bool data_intact(const wire::packet_stream& stream, const_byte_span data);
 
     peer& peer_;

@@ -48,11 +48,12 @@ public:
     void deallocated_received(peer_volume& target, const wire::block_range& range);
     void in_sync_received(peer_volume& target, const wire::block_ack& ack);
     void refused(peer_volume& target, const wire::block_ack& ack, bool cancelled);
-    // Bits were cleared by the application's writes.
-    void bits_cleared(peer_volume& target);
+    // Also when the application's writes have cleared bits.
+    void check_finished(peer_volume& target);
 
     // --- source ---
-    void block_requested(peer_volume& target, const wire::block_request& request, bool thin);
+    // The digest is empty unless the target compares checksums.
+    void serve_request(peer_volume& target, const wire::digest_request& request, bool thin);
     void checksum_received(peer_volume& target, const wire::digest_request& request);
     void write_acknowledged(peer_volume& target, const wire::block_ack& ack, bool written);
 
@@ -83,8 +84,6 @@ private:
     // application's writes away from these blocks, so it counts for nothing.
     bool give_back_asked(peer_volume& target, std::uint64_t sector, std::uint32_t size);
     void left_flight(peer_volume& target, std::uint32_t size);
-    void check_finished(peer_volume& target);
-    void serve_request(peer_volume& target, const wire::digest_request& request, bool thin);
     void serve(peer_request& request);
     bool cancel_if_locked_out(peer_request& request);
     void read_done(peer_request& request, int error);

@@ -13,11 +13,6 @@ namespace lockstep::replica {
 
 using wire::command;
 
-void resync_runner::block_requested(peer_volume& target, const wire::block_request& request,
-                                    bool thin) {
-    serve_request(target, wire::digest_request{request, {}}, thin);
-}
-
 void resync_runner::checksum_received(peer_volume& target, const wire::digest_request& request) {
     serve_request(target, request, compares_ranges() && peer_.link.rules.has_thin_resync());
 }

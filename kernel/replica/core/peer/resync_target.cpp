@@ -349,8 +349,4 @@ void resync_runner::count_failed(peer_volume& target, std::uint64_t sector, std:
     }
 }
 
-void resync_runner::bits_cleared(peer_volume& target) {
-    check_finished(target);
-}
-
 } // namespace lockstep::replica
