@@ -75,6 +75,15 @@ struct write_rules {
     virtual void peer_write_failed(peer_volume&) const {}
 };
 
+struct secondary_view {
+    bool has_writer = false;  // another node is Primary
+    bool is_readable = false; // current data are reachable, with a quorum if that is configured
+    // The local disk has the current data. It is not UpToDate while a resync changes them.
+    bool is_local = false;
+    // Identifies the current data, whichever disk serves them.
+    std::uint64_t version = 0;
+};
+
 // Reads of the application, and of a peer.
 struct read_rules {
     virtual ~read_rules() = default;
@@ -90,20 +99,8 @@ struct read_rules {
     virtual void peer_failed(app_request& read, peer_volume& there) const = 0;
     // False: the peer's read waits, and is asked about again with volume::retry_overlaps.
     virtual bool may_serve(const peer_request&) const { return true; }
-};
 
-struct secondary_view {
-    bool has_writer = false;  // another node is Primary
-    bool is_readable = false; // current data are reachable, with a quorum if that is configured
-    // The local disk has the current data. It is not UpToDate while a resync changes them.
-    bool is_local = false;
-    // Identifies the current data, whichever disk serves them.
-    std::uint64_t version = 0;
-};
-
-// Reads of a Secondary, under auto-promote.
-struct secondary_rules {
-    virtual ~secondary_rules() = default;
+    // --- reads of a Secondary, under auto-promote ---
 
     virtual secondary_view view(const volume& target) const = 0;
     // A peer with current data that has not failed the read `repeated` yet, or null.
@@ -216,7 +213,6 @@ struct command_rules; // see machinery/command_rules.hpp
 struct rule_tables {
     const write_rules& writes;
     const read_rules& reads;
-    const secondary_rules& secondary;
     const disk_rules& disks;
     const link_rules& links;
     const state_rules& states;

@@ -108,9 +108,6 @@ struct mesh_commands final : command_rules {
 
 } // namespace
 
-const command_rules& rules_for_commands() {
-    static const mesh_commands rules;
-    return rules;
-}
+const command_rules& rules_for_commands = mesh_commands{};
 
 } // namespace lockstep::replica::mesh

@@ -69,9 +69,6 @@ struct mesh_disks final : disk_rules {
 
 } // namespace
 
-const disk_rules& rules_for_disks() {
-    static const mesh_disks rules;
-    return rules;
-}
+const disk_rules& rules_for_disks = mesh_disks{};
 
 } // namespace lockstep::replica::mesh

@@ -70,9 +70,6 @@ struct mesh_links final : link_rules {
 
 } // namespace
 
-const link_rules& rules_for_links() {
-    static const mesh_links rules;
-    return rules;
-}
+const link_rules& rules_for_links = mesh_links{};
 
 } // namespace lockstep::replica::mesh

@@ -4,19 +4,16 @@
 #include <utility>
 
 #include "kernel/replica/mesh/common/connections.hpp"
-#include "kernel/replica/mesh/common/invariants.hpp"
 #include "kernel/replica/mesh/common/records.hpp"
 #include "kernel/replica/mesh/drbd9/protocol.hpp"
 #include "kernel/replica/mesh/native/protocol.hpp"
 #include "kernel/replica/mesh/rules.hpp"
-#include "kernel/replica/mesh/status.hpp"
 
 namespace lockstep::replica::mesh {
 
 plane::plane(machinery& owner)
-    : node({rules_for_writes(), rules_for_reads(), rules_for_secondary(), rules_for_disks(),
-            rules_for_links(), rules_for_states(), rules_for_syncs(), rules_for_scrubs(),
-            rules_for_commands()},
+    : node({rules_for_writes, rules_for_reads, rules_for_disks, rules_for_links, rules_for_states,
+            rules_for_syncs, rules_for_scrubs, rules_for_commands},
            owner) {
     protocol = std::make_unique<native::native_protocol>(owner);
 }
@@ -108,14 +105,6 @@ bool plane::end_round() {
 
 bool plane::acts_as_primary() const {
     return resource.common.role == role::primary || is_forwarder(resource);
-}
-
-void plane::describe(resource_status& status) const {
-    mesh::describe(resource, status);
-}
-
-const char* plane::broken_invariant() const {
-    return mesh::broken_invariant(node_of(resource));
 }
 
 } // namespace lockstep::replica::mesh

@@ -22,7 +22,6 @@ public:
     bool end_round() override;
     bool acts_as_primary() const override;
     void describe(resource_status& status) const override;
-    const char* broken_invariant() const override;
 };
 
 } // namespace lockstep::replica::mesh

@@ -8,6 +8,20 @@
 namespace lockstep::replica::mesh {
 namespace {
 
+peer_volume* best_source(const volume& device) {
+    if (is_primary(device)) {
+        return peer_to_read_from(device);
+    }
+    peer_volume* best = nullptr;
+    each_neighbour(device, [&](peer_volume& each, const report& received) {
+        if (each.serves_reads && reports_up_to_date(received) && !is_overtaken(device, received) &&
+            (best == nullptr || is_ahead(received, *state_of(*best).received))) {
+            best = &each;
+        }
+    });
+    return best;
+}
+
 struct mesh_reads final : read_rules {
     bool own_disk_has(const app_request& read) const override {
         return own_disk_is_in_sync(*read.target);
@@ -30,23 +44,7 @@ struct mesh_reads final : read_rules {
         ++read.failures;
         retry_read(read);
     }
-};
 
-peer_volume* best_source(const volume& device) {
-    if (is_primary(device)) {
-        return peer_to_read_from(device);
-    }
-    peer_volume* best = nullptr;
-    each_neighbour(device, [&](peer_volume& each, const report& received) {
-        if (each.serves_reads && reports_up_to_date(received) && !is_overtaken(device, received) &&
-            (best == nullptr || is_ahead(received, *state_of(*best).received))) {
-            best = &each;
-        }
-    });
-    return best;
-}
-
-struct mesh_secondary final : secondary_rules {
     secondary_view view(const volume& device) const override {
         const machinery& resource = *device.owner;
         const volume_state& own = state_of(device);
@@ -96,14 +94,6 @@ struct mesh_secondary final : secondary_rules {
 
 } // namespace
 
-const read_rules& rules_for_reads() {
-    static const mesh_reads rules;
-    return rules;
-}
-
-const secondary_rules& rules_for_secondary() {
-    static const mesh_secondary rules;
-    return rules;
-}
+const read_rules& rules_for_reads = mesh_reads{};
 
 } // namespace lockstep::replica::mesh

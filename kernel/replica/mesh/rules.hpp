@@ -5,14 +5,13 @@
 
 namespace lockstep::replica::mesh {
 
-const write_rules& rules_for_writes();
-const read_rules& rules_for_reads();
-const secondary_rules& rules_for_secondary();
-const disk_rules& rules_for_disks();
-const link_rules& rules_for_links();
-const state_rules& rules_for_states();
-const sync_rules& rules_for_syncs();
-const scrub_rules& rules_for_scrubs();
-const command_rules& rules_for_commands();
+extern const write_rules& rules_for_writes;
+extern const read_rules& rules_for_reads;
+extern const disk_rules& rules_for_disks;
+extern const link_rules& rules_for_links;
+extern const state_rules& rules_for_states;
+extern const sync_rules& rules_for_syncs;
+extern const scrub_rules& rules_for_scrubs;
+extern const command_rules& rules_for_commands;
 
 } // namespace lockstep::replica::mesh

@@ -29,9 +29,6 @@ struct mesh_states final : state_rules {
 
 } // namespace
 
-const state_rules& rules_for_states() {
-    static const mesh_states rules;
-    return rules;
-}
+const state_rules& rules_for_states = mesh_states{};
 
 } // namespace lockstep::replica::mesh

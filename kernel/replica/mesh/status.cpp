@@ -1,8 +1,8 @@
-#include "kernel/replica/mesh/status.hpp"
-
+// What status and events2 show for a mesh.
 #include "kernel/base/marker.hpp"
 #include "kernel/replica/machinery/waiting_reasons.hpp"
 #include "kernel/replica/mesh/common/primary_path.hpp"
+#include "kernel/replica/mesh/plane.hpp"
 
 namespace lockstep::replica::mesh {
 
@@ -121,7 +121,7 @@ static void describe(const volume& device, volume_status& shown) {
     }
 }
 
-void describe(const machinery& resource, resource_status& status) {
+void plane::describe(resource_status& status) const {
     const options::resource_options& wanted = resource.resource_options;
     status.is_mesh = true;
     status.role = shown_role(resource);
@@ -133,7 +133,7 @@ void describe(const machinery& resource, resource_status& status) {
                                                       options::on_outdated_primary::force_secondary;
     for (volume_status& shown : status.volumes) {
         const volume& device = *resource.find(shown.volume);
-        describe(device, shown);
+        mesh::describe(device, shown);
         status.suspended_quorum |= lacks_quorum(device) && !status.fails_io &&
                                    wanted.on_no_quorum == options::on_no_data::suspend_io;
     }

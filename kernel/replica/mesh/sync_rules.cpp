@@ -94,14 +94,7 @@ struct mesh_scrubs final : scrub_rules {
 
 } // namespace
 
-const sync_rules& rules_for_syncs() {
-    static const mesh_syncs rules;
-    return rules;
-}
-
-const scrub_rules& rules_for_scrubs() {
-    static const mesh_scrubs rules;
-    return rules;
-}
+const sync_rules& rules_for_syncs = mesh_syncs{};
+const scrub_rules& rules_for_scrubs = mesh_scrubs{};
 
 } // namespace lockstep::replica::mesh

@@ -66,9 +66,6 @@ struct mesh_writes final : write_rules {
 
 } // namespace
 
-const write_rules& rules_for_writes() {
-    static const mesh_writes rules;
-    return rules;
-}
+const write_rules& rules_for_writes = mesh_writes{};
 
 } // namespace lockstep::replica::mesh

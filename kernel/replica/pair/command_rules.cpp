@@ -217,9 +217,6 @@ struct pair_commands final : command_rules {
 
 } // namespace
 
-const command_rules& rules_for_commands() {
-    static const pair_commands rules;
-    return rules;
-}
+const command_rules& rules_for_commands = pair_commands{};
 
 } // namespace lockstep::replica::pair

@@ -7,10 +7,9 @@
 namespace lockstep::replica {
 
 pair_control::pair_control(machinery& resource, std::function<outcome()> on_mesh_peer)
-    : control_plane({pair::rules_for_writes(), pair::rules_for_reads(), pair::rules_for_secondary(),
-                     pair::rules_for_disks(), pair::rules_for_links(), pair::rules_for_states(),
-                     pair::rules_for_syncs(), pair::rules_for_scrubs(),
-                     pair::rules_for_commands()}),
+    : control_plane({pair::rules_for_writes, pair::rules_for_reads, pair::rules_for_disks,
+                     pair::rules_for_links, pair::rules_for_states, pair::rules_for_syncs,
+                     pair::rules_for_scrubs, pair::rules_for_commands}),
       all(resource), become_mesh(std::move(on_mesh_peer)) {}
 
 bool pair_control::begin_round(bool) {

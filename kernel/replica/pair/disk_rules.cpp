@@ -275,9 +275,6 @@ struct pair_disks final : disk_rules {
 
 } // namespace
 
-const disk_rules& rules_for_disks() {
-    static const pair_disks rules;
-    return rules;
-}
+const disk_rules& rules_for_disks = pair_disks{};
 
 } // namespace lockstep::replica::pair

@@ -225,9 +225,6 @@ struct pair_links final : link_rules {
 
 } // namespace
 
-const link_rules& rules_for_links() {
-    static const pair_links rules;
-    return rules;
-}
+const link_rules& rules_for_links = pair_links{};
 
 } // namespace lockstep::replica::pair

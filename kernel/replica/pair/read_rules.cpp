@@ -70,9 +70,7 @@ struct pair_reads final : read_rules {
         }
         return notes(target).generation_stores == 0;
     }
-};
 
-struct pair_secondary final : secondary_rules {
     secondary_view view(const volume& target) const override {
         const peer& other = peer_of(*target.owner);
         const bool is_local = target.has_disk(disk::up_to_date);
@@ -85,7 +83,7 @@ struct pair_secondary final : secondary_rules {
     }
 
     peer_volume* source(const volume& target, const app_request* repeated) const override {
-        return repeated == nullptr ? rules_for_reads().peer_to_read_from(target) : nullptr;
+        return repeated == nullptr ? peer_to_read_from(target) : nullptr;
     }
 
     bool read_beside_primary(volume& target, io_request& read) const override {
@@ -99,14 +97,6 @@ struct pair_secondary final : secondary_rules {
 
 } // namespace
 
-const read_rules& rules_for_reads() {
-    static const pair_reads rules;
-    return rules;
-}
-
-const secondary_rules& rules_for_secondary() {
-    static const pair_secondary rules;
-    return rules;
-}
+const read_rules& rules_for_reads = pair_reads{};
 
 } // namespace lockstep::replica::pair

@@ -24,9 +24,6 @@ struct pair_states final : state_rules {
 
 } // namespace
 
-const state_rules& rules_for_states() {
-    static const pair_states rules;
-    return rules;
-}
+const state_rules& rules_for_states = pair_states{};
 
 } // namespace lockstep::replica::pair

@@ -79,14 +79,7 @@ struct pair_scrubs final : scrub_rules {
 
 } // namespace
 
-const scrub_rules& rules_for_scrubs() {
-    static const pair_scrubs rules;
-    return rules;
-}
-
-const sync_rules& rules_for_syncs() {
-    static const pair_syncs rules;
-    return rules;
-}
+const scrub_rules& rules_for_scrubs = pair_scrubs{};
+const sync_rules& rules_for_syncs = pair_syncs{};
 
 } // namespace lockstep::replica::pair

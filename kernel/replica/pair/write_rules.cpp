@@ -312,9 +312,6 @@ struct pair_writes final : write_rules {
 
 } // namespace
 
-const write_rules& rules_for_writes() {
-    static const pair_writes rules;
-    return rules;
-}
+const write_rules& rules_for_writes = pair_writes{};
 
 } // namespace lockstep::replica::pair

@@ -67,7 +67,7 @@ void read_path::start_directly(app_request& read) {
     read.started = true;
     if (target.has_disk(disk::up_to_date) && !has_failed) {
         from_disk(read);
-    } else if (peer_volume* const there = context_.plane->secondary.source(target, nullptr)) {
+    } else if (peer_volume* const there = context_.plane->reads.source(target, nullptr)) {
         from_peer(read, *there);
     } else {
         finish(read, has_failed ? EIO : EAGAIN);
@@ -191,7 +191,7 @@ void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
     read->at[there.peer.id].net = net_part::failed;
     if (!read->parent->is_direct) {
         context_.plane->reads.peer_failed(*read, there);
-    } else if (peer_volume* const next = context_.plane->secondary.source(there.own, read)) {
+    } else if (peer_volume* const next = context_.plane->reads.source(there.own, read)) {
         from_peer(*read, *next);
     } else {
         finish(*read, EIO);

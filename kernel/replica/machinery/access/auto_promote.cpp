@@ -87,7 +87,7 @@ void auto_promote::io_done(io_request& request, int error) {
     const bool is_read = request.op == io_request::operation::read;
     if (error == EAGAIN && is_read &&
         !(open_tracker::may_be_probe(target, request) &&
-          !all_.plane->secondary.view(target).is_readable)) {
+          !all_.plane->reads.view(target).is_readable)) {
         request.sink = this;
         reads_not_before_ = all_.now() + milliseconds(10);
         hold(request);
@@ -156,9 +156,9 @@ bool auto_promote::release_read(volume& target, io_request& request) {
     if (is_first && !exchange_.has_answers()) {
         return false;
     }
-    const secondary_view view = all_.plane->secondary.view(target);
+    const secondary_view view = all_.plane->reads.view(target);
     if (view.has_writer && allows_writer() &&
-        all_.plane->secondary.read_beside_primary(target, request)) {
+        all_.plane->reads.read_beside_primary(target, request)) {
         openers_.note_open(target);
         return true;
     }

@@ -56,7 +56,7 @@ void open_tracker::make_stale(volume& target, std::string_view why) {
 
 void open_tracker::watch_cache(volume& target, bool allows_writer) {
     device_use& use = target.use;
-    const secondary_view view = context_.plane->secondary.view(target);
+    const secondary_view view = context_.plane->reads.view(target);
     // allow-two-primaries may be switched off just before the source of a migration is demoted.
     if (allows_writer || (use.had_writer && (view.has_writer || !view.is_readable))) {
         use.had_writer = view.has_writer || (use.had_writer && !view.is_readable);

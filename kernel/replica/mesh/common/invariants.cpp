@@ -1,5 +1,5 @@
-#include "kernel/replica/mesh/common/invariants.hpp"
-
+// The rules that the state of a mesh obeys between events, where its types cannot express them.
+// The simulator checks them after each event, and those of the protocol too.
 #include "kernel/replica/mesh/common/predicates.hpp"
 
 namespace lockstep::replica::mesh {
@@ -52,21 +52,21 @@ const char* broken_resync_invariant(const volume& device) {
 
 } // namespace
 
-const char* broken_invariant(node& self) {
-    if (self.schedule.is_due()) {
+const char* node::broken_invariant() const {
+    if (schedule.is_due()) {
         return "An event ends only after the node has acted on all its changes.";
     }
-    if (self.role.is_primary() != (self.resource.common.role == role::primary)) {
+    if (is_primary(resource) != (resource.common.role == role::primary)) {
         return "The data path is Primary exactly on a leader or a superseded node.";
     }
-    for (const auto& [number, each] : self.resource.volumes) {
+    for (const auto& [number, each] : resource.volumes) {
         for (const auto check : {broken_leader_invariant, broken_resync_invariant}) {
             if (const char* const broken = check(*each)) {
                 return broken;
             }
         }
     }
-    return self.protocol->broken_invariant();
+    return protocol->broken_invariant();
 }
 
 } // namespace lockstep::replica::mesh

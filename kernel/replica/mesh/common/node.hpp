@@ -1,7 +1,7 @@
 // One node of a mesh: a resource with more than one peer, or with a quorum. This object owns all
 // state of the control plane. doc/architecture.md describes the algorithm.
 //
-// invariants.hpp has the rules about one node's state. These rules span nodes and disks:
+// invariants.cpp has the rules about one node's state. These rules span nodes and disks:
 //   - Where two disks differ, one of them has that in its bitmap for the other, or in its activity
 //     log. Any disk can therefore be synced from any other, and generations only choose the
 //     direction.
@@ -148,6 +148,8 @@ class node : public control_plane {
 public:
     // This closes all connections, and lasts until the engine ends.
     virtual outcome switch_to_drbd_9() = 0;
+    // See invariants.cpp.
+    const char* broken_invariant() const final;
 
     machinery& resource;
     reconcile_schedule schedule{resource};

@@ -87,20 +87,20 @@ public:
     // --- disks ---
     // The report of the local disk. The metadata are stored when this is called.
     virtual report own_report(const volume& device) const = 0;
-    virtual void amend_records(format::superblock_v09& records) const = 0;
+    virtual void amend_records(format::superblock_v09&) const {}
     virtual state::disk state_at_attach(const volume& device, state::disk stored) const = 0;
-    virtual void disk_attached(volume& device) = 0;
+    virtual void disk_attached(volume&) {}
     virtual bool is_equal(const peer_volume& peer_device) const = 0;
     virtual bool can_compare(const peer_volume& peer_device) const = 0;
     virtual state::peer_part shown_state(const peer_volume& peer_device,
                                          state::peer_part actual) const = 0;
 
-    // --- writes of this node ---
+    // --- writes of this node; the native replica set already says which node misses them ---
     virtual std::uint32_t zeroes_bytes_max() const = 0;
     // The peer is no recipient, so its blocks were marked instead.
-    virtual void write_withheld(const app_request& write, peer_volume& peer_device) = 0;
-    virtual void peer_missed_write(peer_volume& peer_device) = 0;
-    virtual void marks_cleared(peer_volume& peer_device, std::uint64_t sector) = 0;
+    virtual void write_withheld(const app_request&, peer_volume&) {}
+    virtual void peer_missed_write(peer_volume&) {}
+    virtual void marks_cleared(peer_volume&, std::uint64_t /*sector*/) {}
     // Each round calls this after the PEER_ACKs, if leader_volume::owes_in_sync_notice is set.
     virtual void send_in_sync_notice(volume& device) = 0;
 
@@ -110,7 +110,7 @@ public:
     virtual void peer_ack_received(const open_write& write, peer_volume& peer_device,
                                    bool has_write) = 0;
     // No PEER_ACK will come, and the peer was not a recipient of the write.
-    virtual void peer_missed_open_write(peer_volume& peer_device) = 0;
+    virtual void peer_missed_open_write(peer_volume&) {}
 };
 
 } // namespace lockstep::replica::mesh

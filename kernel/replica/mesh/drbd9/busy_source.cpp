@@ -1,5 +1,7 @@
 #include "kernel/replica/mesh/drbd9/busy_source.hpp"
 
+#include "kernel/replica/mesh/drbd9/protocol.hpp"
+
 namespace lockstep::replica::drbd9 {
 
 static bool read_instead(peer_volume& source, const wire::block_ack& cancelled) {
@@ -39,8 +41,9 @@ bool cancel_received(const arrival& packet) {
     return true;
 }
 
-bool substitute_received(peer_volume& source, command code, const wire::data_header& head,
-                         buffer_ref& data) {
+// False: the packet is no answer to such a read.
+bool drbd9_protocol::data_received(peer_volume& source, command code, const wire::data_header& head,
+                                   buffer_ref& data) {
     if (code != command::data_reply || head.block_id != block_id_of_read) {
         return false;
     }

@@ -16,9 +16,6 @@ inline constexpr std::uint64_t block_id_of_read = wire::block_id_resync - 2;
 
 // RS_CANCEL. False: the request stays cancelled, and is made again later.
 bool cancel_received(const arrival& packet);
-// False: the packet is no answer to such a read.
-bool substitute_received(peer_volume& source, wire::command code, const wire::data_header& head,
-                         buffer_ref& data);
 // The write has arrived before the answers to the reads that it overlaps.
 void spoil_substitute_reads(const peer_request& write);
 // The Primary may have begun writes by now that are not among the open ones.

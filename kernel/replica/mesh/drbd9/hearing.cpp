@@ -8,6 +8,7 @@
 #include "kernel/replica/mesh/drbd9/links.hpp"
 #include "kernel/replica/mesh/drbd9/meeting.hpp"
 #include "kernel/replica/mesh/drbd9/proposals.hpp"
+#include "kernel/replica/mesh/drbd9/protocol.hpp"
 #include "kernel/replica/mesh/drbd9/resyncs.hpp"
 #include "kernel/replica/mesh/drbd9/secondary.hpp"
 #include "kernel/replica/mesh/drbd9/telling.hpp"
@@ -177,7 +178,8 @@ bool is_stray_bitmap(const arrival& packet) {
 
 } // namespace
 
-bool packet_received(const arrival& packet) {
+// False: it is none of these.
+bool drbd9_protocol::packet_received(const arrival& packet) {
     peer& from = packet.from;
     const wire::header& head = packet.head;
     switch (head.code) {

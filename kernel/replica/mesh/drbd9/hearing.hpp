@@ -5,9 +5,6 @@
 
 namespace lockstep::replica::drbd9 {
 
-// False: it is none of these.
-bool packet_received(const arrival& packet);
-
 // The first sync is skipped, and no STATE says so.
 void take_for_equal(peer_volume& there);
 

@@ -5,6 +5,7 @@
 #include "kernel/replica/mesh/common/verifies.hpp"
 #include "kernel/replica/mesh/drbd9/links.hpp"
 #include "kernel/replica/mesh/drbd9/meeting.hpp"
+#include "kernel/replica/mesh/drbd9/protocol.hpp"
 #include "kernel/replica/mesh/drbd9/secondary.hpp"
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
 
@@ -105,14 +106,15 @@ void give_meaning(machinery& all, transaction& open) {
     }
 }
 
-bool propose_verify(peer_volume& there, const on_outcome& done) {
+// False: another transaction has to end first.
+bool drbd9_protocol::begin_verify(peer_volume& there, const on_outcome& done) {
     if (!may_propose(there.peer.all)) {
         return false;
     }
     transaction made;
     made.about = there.number;
     when_committed(there, made,
-                   [](peer_volume& found) { begin_verify(found, connection::verify_s); });
+                   [](peer_volume& found) { drbd9::begin_verify(found, connection::verify_s); });
     made.ended = [&all = there.peer.all, begin = std::move(made.ended), done](vote result) {
         begin(result);
         const auto refusal =

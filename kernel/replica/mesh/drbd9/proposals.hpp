@@ -13,7 +13,5 @@
 namespace lockstep::replica::drbd9 {
 
 void give_meaning(machinery& all, transaction& open);
-// False: another transaction has to end first.
-bool propose_verify(peer_volume& there, const on_outcome& done);
 
 } // namespace lockstep::replica::drbd9

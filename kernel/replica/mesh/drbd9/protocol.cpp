@@ -173,10 +173,6 @@ void drbd9_protocol::skip_initial_sync(peer_volume& peer_device) {
     take_for_equal(peer_device);
 }
 
-bool drbd9_protocol::begin_verify(peer_volume& peer_device, const on_outcome& done) {
-    return propose_verify(peer_device, done);
-}
-
 void drbd9_protocol::volume_removed(volume& device) {
     for (peer* each : resource_.peers) {
         connect_anew(*each, "a volume was removed");
@@ -197,15 +193,6 @@ void drbd9_protocol::start_handshake(peer& remote) {
         greet(remote);
         shake.exchange_settings();
     }
-}
-
-bool drbd9_protocol::packet_received(const arrival& packet) {
-    return drbd9::packet_received(packet);
-}
-
-bool drbd9_protocol::data_received(peer_volume& sender, command code, const wire::data_header& head,
-                                   buffer_ref& data) {
-    return substitute_received(sender, code, head, data);
 }
 
 // If the Primary has no disk, the newest data could end up on Outdated disks only.

@@ -5,6 +5,7 @@
 #include "kernel/replica/mesh/common/records.hpp"
 #include "kernel/replica/mesh/common/resync_steps.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
+#include "kernel/replica/mesh/native/protocol.hpp"
 #include "kernel/replica/mesh/native/resyncs.hpp"
 
 namespace lockstep::replica::mesh::native {
@@ -79,7 +80,7 @@ void in_sync_notice_received(peer_volume& sender, const wire::in_step_notice& no
     }
 }
 
-void write_received(peer_request& write) {
+void native_protocol::write_received(peer_request& write) {
     const volume& device = write.target->own;
     if (open_write_list& open = node_of(device).open_writes; open.is_full()) {
         open.hold_link_until_ack(write.target->peer);
@@ -92,7 +93,8 @@ void write_received(peer_request& write) {
     }
 }
 
-void peer_ack_received(const open_write& write, peer_volume& peer_device, bool has_write) {
+void native_protocol::peer_ack_received(const open_write& write, peer_volume& peer_device,
+                                        bool has_write) {
     if (!has_write) {
         if (peer_device.state.connection != connection::starting_sync_s &&
             !state_of(peer_device).is_indirect) {

@@ -13,9 +13,6 @@ void join_replica_set(volume& device, const wire::roster& offered);
 void note_stream_broken(machinery& resource);
 void in_sync_notice_received(peer_volume& sender, const wire::in_step_notice& notice);
 
-void write_received(peer_request& write);
-void peer_ack_received(const open_write& write, peer_volume& peer_device, bool has_write);
-
 const char* broken_member_invariant(const volume& device);
 
 } // namespace lockstep::replica::mesh::native

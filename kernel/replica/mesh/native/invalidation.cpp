@@ -3,10 +3,12 @@
 #include <utility>
 
 #include "kernel/replica/mesh/common/disk_commands.hpp"
+#include "kernel/replica/mesh/native/protocol.hpp"
 
 namespace lockstep::replica::mesh::native {
 
-void invalidate_from(peer_volume& source, bool reset_bitmap, const on_outcome& done) {
+void native_protocol::invalidate_from(peer_volume& source, bool reset_bitmap,
+                                      const on_outcome& done) {
     invalidate(source.own, reset_bitmap, done);
     exchange_of(source).is_chosen_source = source.own.state.disk == disk::inconsistent;
     // The leader starts new generations now. A source that has not reported them is passed over.
@@ -32,7 +34,8 @@ static outcome may_invalidate_remote(const peer_volume& peer_device, bool reset_
                : outcome_of(verdict::resync_running);
 }
 
-void invalidate_remote(peer_volume& peer_device, bool reset_bitmap, const on_outcome& done) {
+void native_protocol::invalidate_remote(peer_volume& peer_device, bool reset_bitmap,
+                                        const on_outcome& done) {
     peer& remote = peer_device.peer;
     if (const outcome judged = may_invalidate_remote(peer_device, reset_bitmap); !judged.ok) {
         done(judged);
@@ -70,7 +73,8 @@ void invalidate_requested(peer_volume& sender) {
         log_end(outcome_of(verdict::in_transient_state));
         return;
     }
-    invalidate_from(sender, !state_of(sender).received->to_you.keeps_bitmap, log_end);
+    protocol_of(sender).invalidate_from(sender, !state_of(sender).received->to_you.keeps_bitmap,
+                                        log_end);
 }
 
 } // namespace lockstep::replica::mesh::native

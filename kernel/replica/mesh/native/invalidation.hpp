@@ -5,8 +5,6 @@
 
 namespace lockstep::replica::mesh::native {
 
-void invalidate_from(peer_volume& source, bool reset_bitmap, const on_outcome& done);
-void invalidate_remote(peer_volume& peer_device, bool reset_bitmap, const on_outcome& done);
 // The peer has reported its invalidate-remote.
 void invalidate_requested(peer_volume& sender);
 

@@ -12,6 +12,7 @@
 #include "kernel/replica/mesh/common/service.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
 #include "kernel/replica/mesh/native/follower.hpp"
+#include "kernel/replica/mesh/native/protocol.hpp"
 #include "kernel/replica/mesh/native/voter_sets.hpp"
 
 namespace lockstep::replica::mesh::native {
@@ -333,7 +334,7 @@ void note_sole_copy(volume& device) {
 }
 
 // The notice takes the channel of PEER_ACK, so that it clears nothing which a later one has marked.
-void send_in_sync_notice(volume& device) {
+void native_protocol::send_in_sync_notice(volume& device) {
     const wire::roster& set = led_set(device).announced();
     each_neighbour(device, [&](peer_volume& each, const report& received) {
         if (led_set(device).dropped() == 0 && (set.in_step & bit_of(each)) != 0 &&

@@ -21,7 +21,6 @@ bool is_confirmed(const volume& device);
 // The leader has no other recipient than its own disk. No other disk can then be promoted, so the
 // leader needs no votes until one of them resyncs.
 void note_sole_copy(volume& device);
-void send_in_sync_notice(volume& device);
 // See ../common/engine_restart.hpp.
 void continue_as_leader(machinery& resource, const per_peer<recovery_facts>& before);
 

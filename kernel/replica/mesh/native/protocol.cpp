@@ -99,20 +99,6 @@ outcome native_protocol::check_options(const options::disk_options& disk) const 
     return mesh::check_options(disk, options::topology::mesh);
 }
 
-void native_protocol::invalidate_from(peer_volume& source, bool reset_bitmap,
-                                      const on_outcome& done) {
-    native::invalidate_from(source, reset_bitmap, done);
-}
-
-void native_protocol::invalidate_remote(peer_volume& peer_device, bool reset_bitmap,
-                                        const on_outcome& done) {
-    native::invalidate_remote(peer_device, reset_bitmap, done);
-}
-
-void native_protocol::resize(volume& device, const resize_arguments& arguments, on_outcome done) {
-    native::resize(device, arguments, std::move(done));
-}
-
 void native_protocol::skip_initial_sync(peer_volume& peer_device) {
     peer_volumes[peer_device].may_skip_sync = true;
 }
@@ -251,15 +237,7 @@ bool native_protocol::is_confirmed(const volume& device) const {
     return native::is_confirmed(device);
 }
 
-wire::voter_sets native_protocol::voters_in_force(const volume& device) const {
-    return native::voters_in_force(device);
-}
-
 // --- disks and writes ---
-
-report native_protocol::own_report(const volume& device) const {
-    return native::own_report(device);
-}
 
 disk native_protocol::state_at_attach(const volume& device, disk stored) const {
     const bool is_stale =
@@ -276,19 +254,6 @@ bool native_protocol::can_compare(const peer_volume& peer_device) const {
 state::peer_part native_protocol::shown_state(const peer_volume& peer_device,
                                               state::peer_part actual) const {
     return resource_.reports_as_drbd_9 ? as_drbd_9_shows(peer_device, actual) : actual;
-}
-
-void native_protocol::send_in_sync_notice(volume& device) {
-    native::send_in_sync_notice(device);
-}
-
-void native_protocol::write_received(peer_request& write) {
-    native::write_received(write);
-}
-
-void native_protocol::peer_ack_received(const open_write& write, peer_volume& peer_device,
-                                        bool has_write) {
-    native::peer_ack_received(write, peer_device, has_write);
 }
 
 } // namespace lockstep::replica::mesh::native

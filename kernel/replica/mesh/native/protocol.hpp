@@ -95,9 +95,7 @@ public:
     bool may_be_member(const report& received) const override { return received.roster != 0; }
 
     report own_report(const volume& device) const override;
-    void amend_records(format::superblock_v09&) const override {}
     disk state_at_attach(const volume& device, disk stored) const override;
-    void disk_attached(volume&) override {}
     bool is_equal(const peer_volume& peer_device) const override {
         return is_equal_at_rest(peer_device);
     }
@@ -106,11 +104,6 @@ public:
                                  state::peer_part actual) const override;
 
     std::uint32_t zeroes_bytes_max() const override { return UINT32_MAX; }
-    // The replica set tells the peers which node misses writes.
-    void write_withheld(const app_request&, peer_volume&) override {}
-    void peer_missed_write(peer_volume&) override {}
-    void peer_missed_open_write(peer_volume&) override {}
-    void marks_cleared(peer_volume&, std::uint64_t) override {}
     void send_in_sync_notice(volume& device) override;
     void write_received(peer_request& write) override;
     void peer_ack_received(const open_write& write, peer_volume& peer_device,

@@ -12,6 +12,7 @@
 #include "kernel/replica/mesh/native/invalidation.hpp"
 #include "kernel/replica/mesh/native/leader.hpp"
 #include "kernel/replica/mesh/native/overdue_reports.hpp"
+#include "kernel/replica/mesh/native/protocol.hpp"
 #include "kernel/replica/mesh/native/resyncs.hpp"
 
 namespace lockstep::replica::mesh::native {
@@ -28,7 +29,7 @@ static bool keeps_marks(const peer_volume& peer_device) {
             is_written_by_third(peer_device));
 }
 
-report own_report(const volume& device) {
+report native_protocol::own_report(const volume& device) const {
     const volume_state& own = state_of(device);
     report made{.lineage = state::blank_lineage};
     made.roster = own.membership.id;

@@ -7,7 +7,6 @@
 
 namespace lockstep::replica::mesh::native {
 
-report own_report(const volume& device);
 void send_reports(peer& remote);
 void report_removal(volume& device);
 

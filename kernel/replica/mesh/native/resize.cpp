@@ -13,6 +13,7 @@
 #include "kernel/replica/mesh/common/sizes.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
 #include "kernel/replica/mesh/native/leader.hpp"
+#include "kernel/replica/mesh/native/protocol.hpp"
 
 namespace lockstep::replica::mesh::native {
 namespace {
@@ -301,7 +302,7 @@ void make_way_for(peer_volume& first, const on_outcome& done) {
 
 } // namespace
 
-void resize(volume& device, const resize_arguments& arguments, on_outcome done) {
+void native_protocol::resize(volume& device, const resize_arguments& arguments, on_outcome done) {
     if (const outcome judged = may_resize(device, arguments); !judged.ok || device.resizing) {
         done(device.resizing
                  ? refused(code_busy, "another resize is under way", "wait until it has ended")
@@ -350,7 +351,7 @@ void grow_to_configured_size(volume& device) {
                 fmt::format("The option size is not applied: {}; {}", end.text, end.remedy));
         }
     });
-    resize(device, arguments, schedule_of(device).callback(ended));
+    protocol_of(device).resize(device, arguments, schedule_of(device).callback(ended));
 }
 
 void resize_requested(peer_volume& sender, const wire::resize_request& request) {
@@ -377,7 +378,7 @@ void resize_requested(peer_volume& sender, const wire::resize_request& request) 
         resize_arguments arguments;
         arguments.size_sectors = request.size_sectors;
         arguments.assume_clean = request.assume_clean;
-        resize(device, arguments, answer);
+        protocol_of(device).resize(device, arguments, answer);
     }
 }
 

@@ -14,7 +14,6 @@
 
 namespace lockstep::replica::mesh::native {
 
-void resize(volume& device, const resize_arguments& arguments, on_outcome done);
 // Applies a larger option `size` after an attach, once all disks are in sync. A smaller one is only
 // logged, because a stale configuration must not cut off data.
 void grow_to_configured_size(volume& device);

@@ -1,6 +1,7 @@
 #include "kernel/replica/mesh/native/voter_sets.hpp"
 
 #include "kernel/replica/mesh/common/quorum.hpp"
+#include "kernel/replica/mesh/native/protocol.hpp"
 
 namespace lockstep::replica::mesh::native {
 namespace {
@@ -23,7 +24,8 @@ wire::voter_sets joint_sets(node_mask current, node_mask next) {
 
 } // namespace
 
-wire::voter_sets voters_in_force(const volume& device) {
+// The sets of the newest generation that this node knows.
+wire::voter_sets native_protocol::voters_in_force(const volume& device) const {
     if (!quorum_depends_on_size(*device.owner)) {
         return {};
     }

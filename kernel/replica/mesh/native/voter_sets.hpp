@@ -9,8 +9,6 @@
 
 namespace lockstep::replica::mesh::native {
 
-// The sets of the newest generation that this node knows.
-wire::voter_sets voters_in_force(const volume& device);
 // The sets for the leader's next generation.
 wire::voter_sets next_voters(const volume& device, const leader_volume& led);
 // Without a leader, hosts join while all nodes are connected and all disks are equal.
