@@ -156,16 +156,12 @@ void peer_handle::pause_sync(volume_number number, on_outcome done) {
 void peer_handle::resume_sync(volume_number number, on_outcome done) {
     with_volume(assembly_of(peer_), number, done, [&](volume& target) {
         if (!peer_.of(target).state.sync_paused_user) {
-            const int code = peer_.of(target).state.sync_paused_after  ? 156
-                             : peer_.of(target).state.sync_paused_peer ? 157
-                                                                       : 135;
-            done(refused(code,
-                         code == 157   ? "Sync-pause flag is set by the peer"
-                         : code == 156 ? "Sync-pause flag is set by resync-after"
-                                       : "Sync-pause flag is already cleared",
-                         code == 157   ? "resume it on the peer"
-                         : code == 156 ? "it goes on when the other resource is in sync"
-                                       : "nothing is paused"));
+            const state::peer_part& now = peer_.of(target).state;
+            done(now.sync_paused_after ? refused(156, "Sync-pause flag is set by resync-after",
+                                                 "it goes on when the other resource is in sync")
+                 : now.sync_paused_peer
+                     ? refused(157, "Sync-pause flag is set by the peer", "resume it on the peer")
+                     : refused(135, "Sync-pause flag is already cleared", "nothing is paused"));
             return;
         }
         done(outcome_of(request_state(peer_.of(target), state_change{}.with_paused_user(false))));

@@ -87,12 +87,9 @@ const char* resource::broken_invariant() const {
 }
 
 bool resource::awaits_peer_size(std::uint32_t minor) const {
-    for (const auto& [number, each] : parts_->volumes) {
-        if (each->minor == minor) {
-            return parts_->pair() != nullptr && notes(at_peer(*each)).size_asked;
-        }
-    }
-    return false;
+    return parts_->pair() != nullptr && any_volume(*parts_, [minor](const volume& each) {
+               return each.minor == minor && notes(at_peer(each)).size_asked;
+           });
 }
 
 } // namespace lockstep::replica

@@ -30,7 +30,7 @@ RULES = [
      "        target.waiting_log.push_back(write);\n        target.disk->pump_log();\n",
      "        target.disk->pump_log();\n        go(write);\n"),
     ("a bit is set before a write is acknowledged that the peer lacks",
-     "kernel/replica/core/peer/sent_writes_answers.cpp", 4, [],
+     "kernel/replica/core/peer/sent_writes.cpp", 4, [],
      "    write.disk_was_lost = !target.has_disk();\n"
      "    if (target.disk != nullptr && target.state.disk > disk::failed) {\n",
      "    if (false) {\n"),

@@ -185,7 +185,7 @@ void resource::resume_io(on_outcome done) {
 void resource::new_current_uuid(volume_number number, bool clear_bitmap, on_outcome done) {
     assembly& all = *parts_;
     with_volume(all, number, done, [&](volume& target) {
-        if (target.disk == nullptr || target.state.disk < disk::inconsistent) {
+        if (!target.has_disk()) {
             done(no_disk());
             return;
         }

@@ -8,11 +8,6 @@
 namespace lockstep::replica {
 namespace {
 
-// Earlier writes are waited for whatever disk-drain says.
-char write_ordering_of(const volume& target) {
-    return target.options.disk_flushes ? 'f' : 'd';
-}
-
 progress_status progress_of(const peer_volume& there) {
     progress_status out;
     const auto now = there.state.connection;
@@ -95,7 +90,7 @@ volume_status view_volume(const machinery& all, const volume& target) {
     out.attached = target.disk != nullptr && target.attaching == nullptr;
     out.size_sectors = target.size_sectors;
     out.logical_block_bytes = target.logical_block_bytes;
-    out.write_ordering = write_ordering_of(target);
+    out.write_ordering = target.options.disk_flushes ? 'f' : 'd'; // whatever disk-drain says
     out.al_suspended = target.log_suspended;
     if (target.disk != nullptr) {
         const auto& super = target.disk->super;

@@ -15,7 +15,7 @@ namespace lockstep::replica {
 // touches them all at once; a simulation, which starts engines by the million, need not.
 enum class pool_filling : std::uint8_t { at_once, as_needed };
 
-// T is default-constructible and has reset(), which brings it back to that state.
+// T is default-constructible. It is constructed anew when it comes back, unless it has a reset().
 template <class T>
 class object_pool {
 public:
@@ -46,7 +46,12 @@ public:
 
     void give_back(T& object) {
         LOCKSTEP_CHECK(free_.size() < made_);
-        object.reset();
+        if constexpr (requires { object.reset(); }) {
+            object.reset();
+        } else {
+            std::destroy_at(&object);
+            std::construct_at(&object);
+        }
         free_.push_back(&object);
     }
 

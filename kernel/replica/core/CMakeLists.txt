@@ -13,9 +13,9 @@ lockstep_room(kernel/replica/core
     peer/early_requests.cpp peer/handshake.cpp peer/keepalive.cpp peer/link.cpp peer/link_security.cpp
     peer/offer.cpp peer/online_verify.cpp peer/packet_queue.cpp peer/peer.cpp peer/peer_epochs.cpp
     peer/peer_reads.cpp peer/peer_requests.cpp peer/peer_settings.cpp peer/peer_writes.cpp
-    peer/peer_writes_given_up.cpp peer/rate_marks.cpp peer/read_lease.cpp peer/receiver.cpp peer/resync.cpp
+    peer/rate_marks.cpp peer/read_lease.cpp peer/receiver.cpp peer/resync.cpp
     peer/resync_gate.cpp peer/resync_pace.cpp peer/resync_source.cpp peer/resync_target.cpp
-    peer/resync_throttle.cpp peer/sent_writes.cpp peer/sent_writes_answers.cpp peer/transfer_log.cpp
+    peer/resync_throttle.cpp peer/sent_writes.cpp peer/transfer_log.cpp
     peer/two_phase_commit.cpp peer/write_conflicts.cpp resource_context.cpp scrub/disk_access.cpp
     scrub/job.cpp scrub/participants.cpp scrub/scrub.cpp
   DEPENDS kernel/format kernel/wire kernel/replica/api

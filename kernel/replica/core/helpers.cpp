@@ -6,10 +6,10 @@
 
 namespace lockstep::replica {
 
-std::uint64_t helpers::start(helper_call out, std::function<void(int)> done) {
+std::uint64_t helpers::call(helper_call out, std::function<void(int)> done) {
     out.id = next_id_++;
     out.link = context_.peers.front()->link.serial; // only the handlers of a pair use it
-    running_.emplace(out.id, call{out.name, context_.now(), std::move(done)});
+    running_.emplace(out.id, running{out.name, context_.now(), std::move(done)});
     context_.log(log_level::info,
                  out.reason.empty() ? fmt::format("helper command: {}", out.name)
                                     : fmt::format("helper command: {} ({})", out.name, out.reason));
@@ -18,18 +18,13 @@ std::uint64_t helpers::start(helper_call out, std::function<void(int)> done) {
     return out.id;
 }
 
-std::uint64_t helpers::call_with_id(helper_call out, std::function<void(std::uint64_t, int)> done) {
-    const std::uint64_t id = next_id_; // start() takes it
-    return start(std::move(out), [id, done = std::move(done)](int code) { done(id, code); });
-}
-
 void helpers::call_for_volume(std::string_view name, volume& target,
                               std::function<void(int)> done) {
     helper_call out;
     out.name = name;
     out.for_volume = true;
     out.volume = target.number;
-    start(std::move(out), std::move(done));
+    call(std::move(out), std::move(done));
 }
 
 void helpers::call_for_peer(std::string_view name, peer_volume& there,
@@ -39,7 +34,7 @@ void helpers::call_for_peer(std::string_view name, peer_volume& there,
     out.for_volume = true;
     out.volume = there.number;
     out.peer = there.peer.id;
-    start(std::move(out), std::move(done));
+    call(std::move(out), std::move(done));
 }
 
 void helpers::call_for_resource(std::string_view name, std::string_view reason,
@@ -47,7 +42,7 @@ void helpers::call_for_resource(std::string_view name, std::string_view reason,
     helper_call out;
     out.name = name;
     out.reason = reason;
-    start(std::move(out), std::move(done));
+    call(std::move(out), std::move(done));
 }
 
 void helpers::finished(std::uint64_t id, int exit_code) {
@@ -55,7 +50,7 @@ void helpers::finished(std::uint64_t id, int exit_code) {
     if (found == running_.end()) {
         return;
     }
-    call ended = std::move(found->second);
+    running ended = std::move(found->second);
     running_.erase(found);
     context_.log(
         log_level::info,

@@ -99,9 +99,7 @@ void machinery::wait_idle(bool may_wait, std::function<void(bool)> done) {
 
 void machinery::answer_idle(bool reached) {
     idle_deadline_.cancel();
-    auto waiting = std::move(waiting_idle_);
-    waiting_idle_.clear();
-    for (auto& each : waiting) {
+    for (auto& each : std::exchange(waiting_idle_, {})) {
         each(reached);
     }
 }

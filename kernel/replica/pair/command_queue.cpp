@@ -258,7 +258,7 @@ void command_queue::finish(verdict result) {
 }
 
 void command_queue::when_answered(std::function<void()> then) {
-    if (active_ && jobs_.front().sent) {
+    if (is_asking()) {
         behind_answer_.push_back(std::move(then));
     } else {
         then();
@@ -283,8 +283,7 @@ void command_queue::try_later(job& current) {
 }
 
 bool command_queue::asks_about(const volume& target) const {
-    return active_ && jobs_.front().sent && !jobs_.front().whole_resource &&
-           jobs_.front().number == target.number;
+    return is_asking() && !jobs_.front().whole_resource && jobs_.front().number == target.number;
 }
 
 bool command_queue::asks_for_sync(const volume& target) const {
@@ -292,11 +291,11 @@ bool command_queue::asks_for_sync(const volume& target) const {
 }
 
 bool command_queue::asks_for_role() const {
-    return active_ && jobs_.front().sent && names_role(jobs_.front().wanted);
+    return is_asking() && names_role(jobs_.front().wanted);
 }
 
 bool command_queue::asks_to_part() const {
-    return active_ && jobs_.front().sent && leaves_peer(jobs_.front());
+    return is_asking() && leaves_peer(jobs_.front());
 }
 
 bool command_queue::asks_to_detach(const volume& target) const {
@@ -305,7 +304,7 @@ bool command_queue::asks_to_detach(const volume& target) const {
 }
 
 void command_queue::reply_received(std::int32_t code) {
-    if (!active_ || !jobs_.front().sent) {
+    if (!is_asking()) {
         peer_of(all_).protocol_error("the peer sent an unexpected state change reply");
         return;
     }
@@ -355,7 +354,7 @@ void command_queue::link_lost() {
     if (active_ && std::exchange(jobs_.front().is_committed, false)) {
         all_.defer([this] { finish(verdict::success); });
     }
-    if (!active_ || !jobs_.front().sent) {
+    if (!is_asking()) {
         return;
     }
     // Nobody answers any more: judged again, now that we are alone.
@@ -368,10 +367,20 @@ void command_queue::link_lost() {
     });
 }
 
-std::optional<state_change> command_queue::wish_of_peer(const wire::state_request& request) const {
+// Empty: the request has been refused.
+std::optional<state_change> command_queue::wish_of_peer(volume_number number, bool is_connection,
+                                                        const wire::state_request& request) {
+    const replica::link& link = peer_of(all_).link;
     const state_change asked{request.mask, request.value};
-    return state::to_peer_view(peer_of(all_).link.rules.peer_is_drbd_9 ? state::from_drbd_9(asked)
-                                                                       : asked);
+    const auto wanted =
+        state::to_peer_view(link.rules.peer_is_drbd_9 ? state::from_drbd_9(asked) : asked);
+    if (const bool ours_goes_first = is_asking() && link.resolve_conflicts;
+        ours_goes_first || !wanted) {
+        answer(number, is_connection,
+               ours_goes_first ? verdict::concurrent_change : verdict::not_supported);
+        return std::nullopt;
+    }
+    return wanted;
 }
 
 void command_queue::answer(volume_number number, bool is_connection, verdict result) {
@@ -383,13 +392,12 @@ void command_queue::answer(volume_number number, bool is_connection, verdict res
     }
     if (peer_of(all_).is_numbered()) {
         pair_of(all_).commits.answer(vote_of(result));
-    } else if (is_connection && peer_of(all_).link.rules.has_ack_flags()) {
-        peer_of(all_).link.send(channel::meta, 0, command::conn_st_chg_reply,
-                                wire::state_reply{static_cast<std::int32_t>(result)});
-    } else {
-        peer_of(all_).link.send(channel::meta, number, command::state_chg_reply,
-                                wire::state_reply{static_cast<std::int32_t>(result)});
+        return;
     }
+    const bool is_for_all = is_connection && peer_of(all_).link.rules.has_ack_flags();
+    peer_of(all_).link.send(channel::meta, is_for_all ? 0 : number,
+                            is_for_all ? command::conn_st_chg_reply : command::state_chg_reply,
+                            wire::state_reply{static_cast<std::int32_t>(result)});
 }
 
 // The peer writes alone as soon as it hears that we are Outdated: our disk says so before that.
@@ -418,15 +426,8 @@ void command_queue::answer_when_stored(volume_number number, bool is_connection,
 }
 
 void command_queue::request_received(volume& target, const wire::state_request& request) {
-    const bool ours_goes_first =
-        active_ && jobs_.front().sent && peer_of(all_).link.resolve_conflicts;
-    if (ours_goes_first) {
-        answer(target.number, false, verdict::concurrent_change);
-        return;
-    }
-    const auto wanted = wish_of_peer(request);
+    const auto wanted = wish_of_peer(target.number, false, request);
     if (!wanted) {
-        answer(target.number, false, verdict::not_supported);
         return;
     }
     if (disturbs_resize(&target, *wanted) || disturbs_attach(&target, *wanted)) {
@@ -507,15 +508,8 @@ verdict command_queue::grant_role(const state_change& wanted) {
 }
 
 void command_queue::connection_request_received(const wire::state_request& request) {
-    const bool ours_goes_first =
-        active_ && jobs_.front().sent && peer_of(all_).link.resolve_conflicts;
-    if (ours_goes_first) {
-        answer(0, true, verdict::concurrent_change);
-        return;
-    }
-    const auto wanted = wish_of_peer(request);
+    const auto wanted = wish_of_peer(0, true, request);
     if (!wanted) {
-        answer(0, true, verdict::not_supported);
         return;
     }
     verdict result = request_state(all_, *wanted);

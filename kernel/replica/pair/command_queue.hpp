@@ -57,6 +57,7 @@ private:
         bool is_committed = false; // a disconnect, which ends with the connection
     };
 
+    bool is_asking() const { return active_ && jobs_.front().sent; }
     void next();
     void heard();
     void begin(job& current);
@@ -71,7 +72,8 @@ private:
     bool needs_peer(const job& current) const;
     state::verdict grant_role(const state::state_change& wanted);
     static bool peer_removes(const volume& target, const state::state_change& wanted);
-    std::optional<state::state_change> wish_of_peer(const wire::state_request& request) const;
+    std::optional<state::state_change> wish_of_peer(volume_number number, bool is_connection,
+                                                    const wire::state_request& request);
     void answer(volume_number number, bool connection, state::verdict result);
     void answer_when_stored(volume_number number, bool connection, state::verdict result,
                             bool after_demotion);

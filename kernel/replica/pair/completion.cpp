@@ -170,8 +170,7 @@ void check_complete(app_request& request) {
     notes(at_peer(*request.target)).lacks_completed |=
         good && request.is_write() && request.at[only_peer].lacks_it &&
         request.at[only_peer].net != net_part::acknowledged;
-    all.writes.complete(request, good && !fails ? 0 : EIO);
-    all.writes.retire(request);
+    all.writes.finish(request, good && !fails ? 0 : EIO);
 }
 
 } // namespace lockstep::replica::pair

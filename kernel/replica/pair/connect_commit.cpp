@@ -107,14 +107,7 @@ void connect_commit::time_is_up() {
     if (step_ == step::awaits_states && !states_.empty()) {
         // Of a volume that it does not have the peer says nothing.
         await(step::awaits_states, time_to_decide);
-        bool some_are_missing = false;
-        peer_.each_volume([&](peer_volume& each) {
-            if (each.presence == peer_presence::unknown) {
-                each.presence = peer_presence::missing;
-                some_are_missing = true;
-            }
-        });
-        if (some_are_missing) {
+        if (pair_of(all_).handshake.give_up_unmentioned()) {
             proceed();
             return;
         }

@@ -10,12 +10,8 @@ namespace lockstep::replica {
 
 namespace {
 
-bool has_disk(const volume& target) {
-    return target.disk != nullptr && target.state.disk >= disk::inconsistent;
-}
-
 bool is_in_sync(const volume& target) {
-    return has_disk(target) && at_peer(target).state.connection >= connection::connected &&
+    return target.has_disk() && at_peer(target).state.connection >= connection::connected &&
            target.state.disk == disk::up_to_date &&
            at_peer(target).state.peer_disk == disk::up_to_date;
 }
@@ -35,7 +31,8 @@ void continuity::look() {
         return each.state.disk != disk::failed || !each.io_error_seen;
     });
     unbroken_ = in_sync ? peer_of(all_).net.protocol == options::protocol::c
-                        : unbroken_ && all_volumes(all_, has_disk);
+                        : unbroken_ &&
+                              all_volumes(all_, [](const volume& each) { return each.has_disk(); });
     if (unbroken_ && in_sync) {
         keep(generations());
     } else if (in_sync || some_fail) {
@@ -44,13 +41,12 @@ void continuity::look() {
 }
 
 void continuity::disk_attached() {
-    const bool complete = all_volumes(all_, [](const volume& each) { return has_disk(each); });
+    const bool complete = all_volumes(all_, [](const volume& each) { return each.has_disk(); });
     unbroken_ |= complete && kept_ == generations();
 }
 
 bool continuity::has_all(const volume& target) const {
-    const disk own =
-        target.state.disk == disk::negotiating ? notes(target).negotiated_disk : target.state.disk;
+    const disk own = own_disk_state(target);
     return own > disk::outdated && ("\n" + kept_).find("\n" + line_of(target)) != std::string::npos;
 }
 

@@ -112,6 +112,20 @@ inline pair::run_facts& run_notes(const peer_volume& there) {
     return run.serial == there.run.serial ? run : run = {.serial = there.run.serial};
 }
 
+// A disk that is Negotiating counts as what it will be without a resync.
+inline disk own_disk_state(const volume& target) {
+    return target.state.disk == disk::negotiating ? notes(target).negotiated_disk
+                                                  : target.state.disk;
+}
+
+inline state::generation generation_in(const wire::uuids& said) {
+    return {said.current, said.bitmap, {said.history1, said.history2}};
+}
+inline wire::uuids with_generation(const state::generation& value, const wire::uuids& rest = {}) {
+    return {value.current,    value.bitmap,  value.history[0],
+            value.history[1], rest.bits_set, rest.flags};
+}
+
 // None of this node's marks stands for an acknowledged write: replica_record::is_idle.
 inline bool has_no_own_changes(const peer_volume& there) {
     return notes(there.own).generation_is_idle || notes(there).marked_by_command;

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "kernel/base/marker.hpp"
-#include "kernel/replica/machinery/handler_retry.hpp"
+#include "kernel/replica/core/helpers.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/state/fence_answer.hpp"
 
@@ -41,7 +41,7 @@ fencing::fencing(machinery& all)
 options::fencing fencing::policy() const {
     auto strictest = options::fencing::dont_care;
     for (const auto& [number, each] : all_.volumes) {
-        if (each->disk != nullptr && each->state.disk >= disk::consistent) {
+        if (each->has_disk(disk::consistent)) {
             strictest = std::max(strictest, each->options.fencing);
         }
     }
@@ -165,8 +165,10 @@ void fencing::pose(subject about, std::string_view reason, std::function<void(co
     if (waited_for) {
         added.waiting.push_back(std::move(done));
     }
-    added.helper = all_.helpers.call_with_id(
-        std::move(call), [this](std::uint64_t id, int exit_code) { answered(id, exit_code); });
+    added.helper =
+        all_.helpers.call(std::move(call), [this, id = all_.helpers.next_id()](int exit_code) {
+            answered(id, exit_code);
+        });
     questions_.push_back(std::move(added));
 }
 
@@ -375,9 +377,8 @@ void fencing::thaw_if_settled() {
 }
 
 void fencing::resync_finished() {
-    const bool in_sync = all_volumes(
-        all_, [](const volume& each) { return own_is_good(each) && peer_is_good(each); });
-    if (in_sync && policy() != options::fencing::dont_care) {
+    if (all_volumes(all_, own_is_good) && all_volumes(all_, peer_is_good) &&
+        policy() != options::fencing::dont_care) {
         all_.helpers.call_for_resource("unfence-peer", "resync-finished", {});
     }
 }
@@ -432,7 +433,7 @@ void fencing::take_peer_answer(int exit_code) {
         return;
     }
     if (state::fence_answer_of(exit_code) == fence_answer::unreachable &&
-        !any_volume(all_, [](const volume& each) { return own_is_good(each); })) {
+        !any_volume(all_, own_is_good)) {
         all_.log(log_level::warning, "peer unreachable, doing nothing since disk != UpToDate");
         return;
     }

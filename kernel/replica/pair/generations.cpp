@@ -142,7 +142,7 @@ void generations::store_all(const std::function<void(bool)>& done) {
         }
     };
     for (auto& [number, each] : all_.volumes) {
-        if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
+        if (each->has_disk()) {
             ++*left;
             each->disk->store_superblock(one_less);
         }

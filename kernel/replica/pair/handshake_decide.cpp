@@ -58,12 +58,12 @@ void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uu
                                  "that disk first, or demote this node");
         return;
     }
-    if (target.own.disk != nullptr && target.own.state.disk >= disk::negotiating) {
+    if (target.own.has_disk(disk::negotiating)) {
         skip_initial_sync(target, uuids);
     }
     follow_generation(target, uuids);
-    if (notes(target).hears_first && !peer_.is_numbered() && target.own.disk != nullptr &&
-        target.own.state.disk >= disk::negotiating) {
+    if (notes(target).hears_first && !peer_.is_numbered() &&
+        target.own.has_disk(disk::negotiating)) {
         take_missed_start(target);
     }
     peer_was_heard(target);
@@ -122,7 +122,7 @@ void volume_handshake::take_missed_start(peer_volume& target) {
     const wire::uuids& peer = *notes(target).uuids;
     state::handshake_input input;
     input.self.uuids = target.own.disk->generation();
-    input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
+    input.peer.uuids = generation_in(peer);
     input.protocol_version = peer_.link.rules.version;
     if (state::compare(input).correction != state::correction::peer_start_undone) {
         return;
@@ -253,7 +253,7 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
     case state::peer_state_meaning::handshake:
         break;
     }
-    if (target.own.disk == nullptr || target.own.state.disk < disk::negotiating) {
+    if (!target.own.has_disk(disk::negotiating)) {
         finish_state(target, facts, view, view.connection);
         return;
     }
@@ -262,15 +262,11 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
             "both nodes attached their disks at once: reconnecting to compare the disks");
         return;
     }
-    connection next = view.connection;
-    bool take_over = false;
-    if (decide(target, facts, take_over, next) && take_over) {
-        finish_state(target, facts, view, next);
-    }
+    decide(target, facts, view);
 }
 
-bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts& facts,
-                              bool& take_over, connection& next) {
+void volume_handshake::decide(peer_volume& target, const state::peer_state_facts& facts,
+                              state::peer_state_view view) {
     local_disk& own = *target.own.disk;
     state::handshake_input input = input_of(target, facts);
     const auto missed_end = state::after_missed_end_of_sync(input.self, input.peer, input);
@@ -283,10 +279,9 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
     auto decision = decision_on(target, input);
     // A refusal may be all the answer that an older version gives.
     if (!decision.refused() && state::answers_later(facts)) {
-        auto view = state::look_at_peer_state(facts);
         view.meaning = state::peer_state_meaning::take;
-        finish_state(target, facts, view, next);
-        return false;
+        finish_state(target, facts, view, view.connection);
+        return;
     }
     all_.log(log_level::info, target, "drbd_sync_handshake:");
     all_.log(log_level::info, target,
@@ -308,7 +303,7 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
     if (decision.amendment != state::amendment::none) {
         pair_of(all_).reports.amend(target, decision.amendment);
         peer_.reconnect("the UUIDs do not show which disk is newer: reconnecting");
-        return false;
+        return;
     }
     if (decision.kept_bits > 0) {
         all_.log(log_level::info, target,
@@ -335,45 +330,37 @@ bool volume_handshake::decide(peer_volume& target, const state::peer_state_facts
                                          ? parting::split_brain
                                      : pair_of(all_).fencing.superseded() ? parting::superseded
                                                                           : parting::refused);
-            return false;
+            return;
         case state::refusal_consequence::drop:
             peer_.drop_link(connection::broken_pipe, decision.text());
-            return false;
+            return;
         case state::refusal_consequence::fail_own_disk:
             target.own.io_error_seen = false;
             force_state(target, change_to(disk::failed));
-            return false;
+            return;
         case state::refusal_consequence::peer_attach_aborted:
             // It decides alike, and drops its disk; but first it has to hear of ours.
             pair_of(all_).states.send_uuids(target);
             pair_of(all_).states.send_state(target);
             force_state(target, state_change{}.with_peer(disk::diskless));
-            return false;
+            return;
         }
     }
     if (state::marks_need_generation(input, decision) && !notes(target.own).peer_is_ahead) {
         pair_of(all_).generations.make_new(target.own);
         peer_.reconnect(
             "the peer may lack blocks that are marked here: reconnecting to resync them");
-        return false;
+        return;
     }
     if (missed_end) {
         own.set_generation(state::finish_sync_source(own.generation()));
     }
     own.set_generation(state::corrected_self(own.generation(), decision.compared.correction));
     const auto corrected = state::corrected_peer(input.peer.uuids, decision.compared.correction);
-    notes(target).uuids->current = corrected.current;
-    notes(target).uuids->bitmap = corrected.bitmap;
-    notes(target).uuids->history1 = corrected.history[0];
-    notes(target).uuids->history2 = corrected.history[1];
-    next = decision.next_connection();
+    notes(target).uuids = with_generation(corrected, *notes(target).uuids);
+    const connection next = decision.next_connection();
     agree_on_block(target, notes(target).sizes, input.peer.role, next);
-    take_over = true;
-    if (decision.full) {
-        take_over = false;
-        mark_all(target, facts, next);
-    }
-    return true;
+    decision.full ? mark_all(target, facts, next) : finish_state(target, facts, view, next);
 }
 
 // All bits are set and stored before the state says that a full sync runs; until then a crash

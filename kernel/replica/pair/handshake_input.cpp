@@ -48,8 +48,7 @@ state::handshake_input volume_handshake::input_of(const peer_volume& target,
         peer_attaches ? tells_of_unbroken_sync(target) : notes(target).last_sent_unbroken;
     input.self.discard_my_data = peer_.handshake.discard_my_data();
     input.self.crashed_primary = target.own.crashed_primary;
-    input.self.disk = target.own.state.disk == disk::negotiating ? notes(target.own).negotiated_disk
-                                                                 : target.own.state.disk;
+    input.self.disk = own_disk_state(target.own);
     // As it was sent: a demotion by the policy may have come in between, for another volume.
     input.self.role = demoted_in_link_ == peer_.link.serial ? role::primary : target.own.state.role;
     input.self.peer_is_out = notes(target).last_sent_peer_disk == disk::outdated;
@@ -58,7 +57,7 @@ state::handshake_input volume_handshake::input_of(const peer_volume& target,
         (peer_attaches ? tells_of_staying(target) : notes(target).last_sent_stayed);
     input.self.is_idle = has_no_own_changes(target);
     const wire::uuids& peer = *notes(target).uuids;
-    input.peer.uuids = {peer.current, peer.bitmap, {peer.history1, peer.history2}};
+    input.peer.uuids = generation_in(peer);
     input.peer.bits = peer.bits_set;
     input.peer.discard_my_data =
         (peer.flags & wire::uuid_flag::discard_my_data) != 0 || peer_.handshake.peer_discards();

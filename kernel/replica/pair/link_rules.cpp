@@ -209,7 +209,7 @@ struct pair_links final : link_rules {
         }
         const bool has_left = other.common.connection == connection::tear_down;
         if (has_left) {
-            own.states.peer_left();
+            other.drop_link(connection::tear_down, {});
         }
         return has_left;
     }

@@ -51,7 +51,7 @@ state::numbered_record numbered_reports::own_record(const peer_volume& target) c
     self.bits = own.disk->bits.weight();
     self.crashed_primary = own.crashed_primary;
     self.has_stayed = pair_of(all_).continuity.has_all(own);
-    self.disk = own.state.disk == disk::negotiating ? notes(own).negotiated_disk : own.state.disk;
+    self.disk = own_disk_state(own);
     state::numbered_record made;
     // A disk that the peer attaches is compared once only.
     const bool has_marks_for_it =

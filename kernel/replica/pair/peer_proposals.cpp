@@ -46,7 +46,7 @@ void consider_resync(peer& from, volume_number number, bool as_source) {
 void consider_as_request(peer& from, volume_number about, const state_change& asked) {
     pair_of(from.all).commits.when_ended([&from](const wire::twopc_request* commit) {
         if (from.common.connection == connection::tear_down) {
-            pair_of(from.all).states.peer_left();
+            from.drop_link(connection::tear_down, {});
         } else if (commit == nullptr && !pair_of(from.all).commits.has_refused()) {
             from.reconnect("the peer has aborted an agreed state change");
         }

@@ -48,7 +48,8 @@ private:
     // the disk, or wait for it: what our users do comes behind that.
     void attempt() {
         if (peer_of(all_).common.connection == connection::tear_down) {
-            pair_of(all_).states.peer_left(); // a write that it has sent would come after ours
+            // A write that it has sent would come after ours.
+            peer_of(all_).drop_link(connection::tear_down, {});
         }
         auto self = shared_from_this();
         auto left = std::make_shared<std::size_t>(all_.volumes.size());
@@ -76,6 +77,12 @@ private:
         return true;
     }
 
+    void refuse(const char* why) const {
+        outcome refusal = outcome_of(verdict::no_up_to_date_disk);
+        refusal.info.emplace_back(why);
+        done_(refusal);
+    }
+
     bool wait_for_confirmation() {
         if (force_ || !pair_of(all_).fencing.has_unconfirmed_disk() ||
             std::exchange(confirmed_, true)) {
@@ -86,11 +93,9 @@ private:
                 self->attempt();
                 return;
             }
-            outcome refusal = outcome_of(verdict::no_up_to_date_disk);
-            refusal.info.emplace_back(
+            self->refuse(
                 "the peer's detached disk may have newer data, and the fence-peer handler did not "
                 "confirm the local disk. Attach the disk on the peer");
-            self->done_(refusal);
         });
         return true;
     }
@@ -110,10 +115,8 @@ private:
             })) {
             return false;
         }
-        outcome refusal = outcome_of(verdict::no_up_to_date_disk);
-        refusal.info.emplace_back("the detached local disk is newer than the peer's, or records "
-                                  "the peer as Outdated: attach it first");
-        done_(refusal);
+        refuse("the detached local disk is newer than the peer's, or records "
+               "the peer as Outdated: attach it first");
         return true;
     }
 
@@ -155,50 +158,22 @@ private:
             return;
         }
         if (result.ok) {
-            if (forced_volume() != nullptr) {
-                attempt();
-                return;
-            }
-            promoted();
+            forced_volume() != nullptr ? attempt() : promoted();
             return;
         }
-        const auto code = static_cast<verdict>(result.code);
-        if (++tries_ > 8) {
+        const auto code = ++tries_ > 8 ? verdict::unknown_error : static_cast<verdict>(result.code);
+        const bool lacks_data = code == verdict::no_up_to_date_disk;
+        if (lacks_data && force_ && !std::exchange(forcing_, true) && forced_volume() != nullptr) {
+            attempt();
+        } else if (!asked_ &&
+                   (lacks_data ? any_consistent() : code == verdict::primary_needs_peer)) {
+            ask(std::move(result), lacks_data);
+        } else if (code == verdict::two_primaries && !std::exchange(waited_, true)) {
+            // The other Primary may be found dead within a ping.
+            attempt_in(deciseconds(peer_of(all_).net.ping_timeout_ds + 1));
+        } else {
             done_(std::move(result));
-            return;
         }
-        switch (code) {
-        case verdict::no_up_to_date_disk:
-            if (force_ && !forcing_) {
-                forcing_ = true;
-                if (forced_volume() != nullptr) {
-                    attempt();
-                    return;
-                }
-            }
-            if (any_consistent() && !asked_) {
-                ask(std::move(result), true);
-                return;
-            }
-            break;
-        case verdict::primary_needs_peer:
-            if (!asked_) {
-                ask(std::move(result), false);
-                return;
-            }
-            break;
-        case verdict::two_primaries:
-            if (!waited_) {
-                waited_ = true;
-                // The other Primary may be found dead within a ping.
-                attempt_in(deciseconds(peer_of(all_).net.ping_timeout_ds + 1));
-                return;
-            }
-            break;
-        default:
-            break;
-        }
-        done_(std::move(result));
     }
 
     bool any_consistent() const {
@@ -263,7 +238,7 @@ private:
             if (untouched) {
                 continue;
             }
-            if (each->disk == nullptr || each->state.disk < disk::inconsistent) {
+            if (!each->has_disk()) {
                 // A word of the lost disk may have been on its way, from before.
                 pair_of(all_).states.send_state(at_peer(*each));
                 continue;
@@ -298,17 +273,10 @@ private:
                     "only at a promotion, or when it connects");
             }
         }
-        store_all(all_, done_);
+        pair_of(all_).generations.store_all(
+            [done = done_](bool stored) { done(outcome_of_storing(stored)); });
     }
 
-public:
-    // Reports success when every volume's superblock is durable.
-    static void store_all(machinery& all, const on_outcome& done) {
-        pair_of(all).generations.store_all(
-            [done](bool stored) { done(outcome_of_storing(stored)); });
-    }
-
-private:
     machinery& all_;
     bool force_;
     on_outcome done_;
@@ -385,7 +353,7 @@ static void become_secondary(machinery& all, const on_outcome& done) {
             return;
         }
         for (auto& [number, each] : all.volumes) {
-            if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
+            if (each->has_disk()) {
                 notes(*each).new_generation_due &=
                     !marks_say_enough(all, *each) && !peer_lacks_nothing(all, *each);
                 if (keeps_more_than_peer(all, *each)) {
@@ -447,7 +415,7 @@ static void note_behind(machinery& all) {
 static void leave_outdated(machinery& all, const on_outcome& done) {
     ++pair_of(all).leaving_outdated;
     note_behind(all);
-    promotion::store_all(all, [&all, done](const outcome&) {
+    pair_of(all).generations.store_all([&all, done](bool) {
         const auto leave = change_to(connection::disconnecting);
         pair_of(all).commands.change_resource(
             leave.with(disk::outdated), [&all, done](outcome result) {
@@ -457,7 +425,7 @@ static void leave_outdated(machinery& all, const on_outcome& done) {
                 --pair_of(all).leaving_outdated;
                 if (!result.ok && !has_none) {
                     note_behind(all);
-                    promotion::store_all(all, [](const outcome&) {});
+                    pair_of(all).generations.store_all();
                 }
                 done(has_none ? outcome{} : result);
             });

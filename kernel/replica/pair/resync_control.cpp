@@ -345,18 +345,13 @@ void resync_control::finished(peer_volume& target) {
         wanted = wanted.with(disk::up_to_date).with_peer(disk::up_to_date);
         if (was_target && notes(target).uuids) {
             const wire::uuids& peer = *notes(target).uuids;
-            own.set_generation(state::finish_sync_target(
-                own.generation(), {peer.current, peer.bitmap, {peer.history1, peer.history2}},
-                target.own.state.role));
+            own.set_generation(state::finish_sync_target(own.generation(), generation_in(peer),
+                                                         target.own.state.role));
         } else if (!was_target) {
             own.set_generation(state::finish_sync_source(own.generation()));
         }
         if (notes(target).uuids && !goes_on_from(*notes(target).uuids, own.generation())) {
-            const auto now_equal = own.generation();
-            notes(target).uuids->current = now_equal.current;
-            notes(target).uuids->bitmap = now_equal.bitmap;
-            notes(target).uuids->history1 = now_equal.history[0];
-            notes(target).uuids->history2 = now_equal.history[1];
+            notes(target).uuids = with_generation(own.generation(), *notes(target).uuids);
         }
         all_.log(log_level::info, target,
                  fmt::format("updated UUIDs {}", state::text(own.generation()).view()));

@@ -15,11 +15,6 @@ namespace lockstep::replica {
 
 namespace {
 
-// One that fails, or is still being attached, has no say in the size and stores none.
-bool has_sized_disk(const volume& own) {
-    return own.disk != nullptr && own.state.disk >= disk::negotiating;
-}
-
 // What is frozen holds the activity log until the peer has it: before the two are connected neither
 // the device nor its metadata can change.
 bool is_held(const peer_volume& target) {
@@ -30,7 +25,7 @@ bool is_held(const peer_volume& target) {
 
 state::size_facts facts_of(const peer_volume& target) {
     state::size_facts facts;
-    if (has_sized_disk(target.own)) {
+    if (target.own.has_disk(disk::negotiating)) {
         const local_disk& own = *target.own.disk;
         facts.own_disk = is_held(target) ? target.own.size_sectors : own.layout.data_sectors_max;
         facts.last_agreed = own.super.la_size_sectors;
@@ -40,8 +35,20 @@ state::size_facts facts_of(const peer_volume& target) {
     return facts;
 }
 
-bool exchanges_bitmaps(connection value) {
-    return value == connection::wf_bitmap_s || value == connection::wf_bitmap_t;
+std::string_view obstacle_to_new_size(const peer_volume& target) {
+    const connection now = target.state.connection;
+    if (now == connection::wf_bitmap_s || now == connection::wf_bitmap_t) {
+        marker("resize-during-bitmap-exchange");
+        return "the size changes while bitmaps of the old one are exchanged";
+    }
+    // The target may have ended this resync already, and would wait for one of the new part.
+    // With DRBD 9's protocol it may also end the resync while it grows, and become a source too.
+    if (is_sync_source(now) && (run_notes(target).was_asked || target.peer.is_numbered()) &&
+        target.state.peer_role != role::primary) {
+        marker("growth-during-requested-resync");
+        return "the size changes during a resync: reconnecting to restart it";
+    }
+    return is_verify(now) ? "the size changes during a verify, where no resync can begin" : "";
 }
 
 state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& sizes,
@@ -55,13 +62,11 @@ state::sizes_decision decision_on(const peer_volume& target, const wire::sizes& 
     at.has_asked = notes(target).size_asked;
     at.last_sent = notes(target).last_size_sent;
     at.last_received = notes(target).sizes ? notes(target).sizes->current : 0;
-    state::sizes_report report;
-    report.disk = sizes.disk;
-    report.user = sizes.user;
-    report.current = sizes.current;
-    report.forced = (sizes.flags & wire::size_flag::forced) != 0;
-    report.no_resync = (sizes.flags & wire::size_flag::no_resync) != 0;
-    return state::on_sizes(at, report);
+    return state::on_sizes(at, {.disk = sizes.disk,
+                                .user = sizes.user,
+                                .current = sizes.current,
+                                .forced = (sizes.flags & wire::size_flag::forced) != 0,
+                                .no_resync = (sizes.flags & wire::size_flag::no_resync) != 0});
 }
 
 // The node that has decided first is followed: a demotion asks nobody, so that by the roles each
@@ -109,7 +114,7 @@ void size_changes::send(peer_volume& target, std::uint64_t current_sectors, std:
 
 void size_changes::thawed(peer_volume& target) {
     if (target.connected() && target.state.peer_disk < disk::negotiating &&
-        has_sized_disk(target.own) && target.own.move == nullptr &&
+        target.own.has_disk(disk::negotiating) && target.own.move == nullptr &&
         capacity_now(target.own) > notes(target).capacity_sent) {
         send(target, target.own.size_sectors, 0);
     }
@@ -135,8 +140,9 @@ void size_changes::received(peer_volume& target, const wire::sizes& sizes) {
         peer_of(all_).reconnect("both nodes became sync target");
         return;
     }
-    const auto measured = has_sized_disk(target.own) ? all_.world.measure_disk(target.number)
-                                                     : std::optional<disk_properties>();
+    const auto measured = target.own.has_disk(disk::negotiating)
+                              ? all_.world.measure_disk(target.number)
+                              : std::optional<disk_properties>();
     if (!measured) {
         agree_with_peer(target, sizes, false);
         return;
@@ -196,13 +202,8 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     const auto decision = decision_on(target, sizes, grown_backing);
     const bool no_resync = (sizes.flags & wire::size_flag::no_resync) != 0;
     notes(target).sizes = sizes;
-    const auto end_move = [this](volume& of) {
-        if (of.move != nullptr) {
-            all_.moves.end(of);
-        }
-    };
     if (decision.refusal != state::sizes_refusal::none) {
-        end_move(target.own);
+        all_.moves.end(target.own);
         peer_of(all_).disconnect_at_once(
             fmt::format("{} {}", state::text(decision.refusal), state::remedy(decision.refusal)));
         return;
@@ -210,39 +211,24 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
     if (target.own.disk == nullptr) {
         agree_on_block(target, notes(target).sizes, role::primary, target.state.connection);
     }
-    notes(target.own).before_peer = {has_sized_disk(target.own) ? 0 : target.own.size_sectors,
-                                     target.own.options.size_sectors};
+    notes(target.own).before_peer = {
+        target.own.has_disk(disk::negotiating) ? 0 : target.own.size_sectors,
+        target.own.options.size_sectors};
     target.own.options.size_sectors = decision.user;
     if (decision.device == target.own.size_sectors) {
         answer_peer(target, decision, no_resync);
-        end_move(target.own);
+        all_.moves.end(target.own);
         return;
     }
-    if (exchanges_bitmaps(target.state.connection)) {
-        marker("resize-during-bitmap-exchange");
-        end_move(target.own);
-        peer_of(all_).reconnect("the size changes while bitmaps of the old one are exchanged");
-        return;
-    }
-    // The target may have ended this resync already, and would wait for one of the new part.
-    // With DRBD 9's protocol it may also end the resync while it grows, and become a source too.
-    if (is_sync_source(target.state.connection) &&
-        (run_notes(target).was_asked || target.peer.is_numbered()) &&
-        target.state.peer_role != role::primary) {
-        marker("growth-during-requested-resync");
-        end_move(target.own);
-        peer_of(all_).reconnect("the size changes during a resync: reconnecting to restart it");
-        return;
-    }
-    if (state::is_verify(target.state.connection)) {
-        end_move(target.own);
-        peer_of(all_).reconnect("the size changes during a verify, where no resync can begin");
+    if (const std::string_view why = obstacle_to_new_size(target); !why.empty()) {
+        all_.moves.end(target.own);
+        target.peer.reconnect(why);
         return;
     }
     const std::uint64_t serial = target.peer.link.serial;
     set_size(target.own, decision.device, no_resync,
-             [this, &peer = target.peer, number = target.number, decision, no_resync, serial,
-              end_move](bool stored) {
+             [this, &peer = target.peer, number = target.number, decision, no_resync,
+              serial](bool stored) {
                  peer_volume& found = *peer.find(number);
                  if (peer.link.up && peer.link.serial == serial) {
                      if (!stored) {
@@ -251,12 +237,12 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
                          answer_peer(found, decision, no_resync);
                      }
                  }
-                 end_move(found.own);
+                 all_.moves.end(found.own);
              });
 }
 
 void size_changes::peer_is_refused(volume& target) {
-    if (has_sized_disk(target) || notes(target).before_peer.device == 0) {
+    if (target.has_disk(disk::negotiating) || notes(target).before_peer.device == 0) {
         return;
     }
     target.options.size_sectors = notes(target).before_peer.asked;
@@ -380,7 +366,7 @@ void size_changes::resize(volume& target, const disk_properties& properties,
 
 void size_changes::resize_now(volume& target, const disk_properties& properties,
                               const resize_arguments& arguments, on_outcome done) {
-    if (target.disk == nullptr || target.state.disk < disk::inconsistent) {
+    if (!target.has_disk()) {
         done(refused(138, "Device does not have a disk-config", "attach the disk first"));
         return;
     }

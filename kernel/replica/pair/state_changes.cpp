@@ -119,7 +119,14 @@ verdict state_changes::change(volume& target, const state_change& wanted, state:
     const auto changed =
         state::change(at_peer(target).whole_state(), wanted, kind, context(&target));
     if (changed.accepted() && changed.code != verdict::nothing_to_do) {
-        apply(target, changed);
+        std::vector<moved> together{{&target, at_peer(target).whole_state(), changed.state}};
+        for (auto& [number, other] : all_.volumes) {
+            if (const state::volume_state now = at_peer(*other).whole_state();
+                other.get() != &target) {
+                together.push_back({other.get(), now, now});
+            }
+        }
+        apply(together);
     }
     return changed.code;
 }
@@ -192,18 +199,6 @@ void state_changes::share(std::vector<moved>& together) {
     }
     copy_own(all_.common);
     peer_of(all_).common.peer_role = shared.peer_role;
-}
-
-void state_changes::apply(volume& target, const state::change_result& changed) {
-    std::vector<moved> together;
-    together.push_back({&target, at_peer(target).whole_state(), changed.state});
-    for (auto& [number, other] : all_.volumes) {
-        if (other.get() != &target) {
-            together.push_back(
-                {other.get(), at_peer(*other).whole_state(), at_peer(*other).whole_state()});
-        }
-    }
-    apply(together);
 }
 
 void state_changes::apply(std::vector<moved>& together) {
@@ -282,46 +277,28 @@ void state_changes::send_state(peer_volume& target) {
 
 void state_changes::send_uuids(peer_volume& target, std::uint64_t extra_flags) {
     if (!target.peer.link.up || target.peer.handshake.before_parameters() ||
-        target.own.disk == nullptr || target.own.state.disk < disk::negotiating) {
+        !target.own.has_disk(disk::negotiating)) {
         return;
     }
     all_.checkpoints.introduce(target);
-    const auto generation = target.own.disk->generation();
-    wire::uuids out;
-    out.current = generation.current;
-    out.bitmap = generation.bitmap;
-    out.history1 = generation.history[0];
-    out.history2 = generation.history[1];
-    notes(target).last_sent_bits = target.own.disk->bits.weight();
-    out.bits_set = notes(target).last_sent_bits;
-    out.flags = extra_flags;
-    if (target.peer.handshake.discard_my_data()) {
-        out.flags |= wire::uuid_flag::discard_my_data;
-    }
-    if (target.own.crashed_primary) {
-        out.flags |= wire::uuid_flag::crashed_primary;
-    }
-    if (has_no_own_changes(target) && target.peer.handshake.peer_is_lockstep()) {
-        out.flags |= wire::uuid_flag::idle;
-    }
-    notes(target).last_sent_unbroken =
-        pair_of(target.peer.all).handshake.tells_of_unbroken_sync(target);
-    if (notes(target).last_sent_unbroken) {
-        out.flags |= wire::uuid_flag::unbroken_sync;
-    }
-    if (target.peer.link.rules.checks_integrity &&
-        target.own.disk->super.has(format::md_flag::has_differences)) {
-        out.flags |= wire::uuid_flag::has_differences;
-    }
-    notes(target).last_sent_stayed = pair_of(target.peer.all).handshake.tells_of_staying(target);
-    if (notes(target).last_sent_stayed) {
-        out.flags |= wire::uuid_flag::stayed;
-    }
-    if (target.own.state.disk == disk::negotiating
-            ? notes(target.own).negotiated_disk == disk::inconsistent
-            : target.own.state.disk == disk::inconsistent) {
-        out.flags |= wire::uuid_flag::inconsistent;
-    }
+    const local_disk& own = *target.own.disk;
+    const handshake& shake = target.peer.handshake;
+    pair::peer_volume_facts& sent = notes(target);
+    sent.last_sent_bits = own.bits.weight();
+    sent.last_sent_unbroken = pair_of(all_).handshake.tells_of_unbroken_sync(target);
+    sent.last_sent_stayed = pair_of(all_).handshake.tells_of_staying(target);
+    namespace flag = wire::uuid_flag;
+    const bool has_differences =
+        target.peer.link.rules.checks_integrity && own.super.has(format::md_flag::has_differences);
+    wire::uuids out =
+        with_generation(own.generation(), {.bits_set = sent.last_sent_bits, .flags = extra_flags});
+    out.flags |= shake.discard_my_data() ? flag::discard_my_data : 0;
+    out.flags |= target.own.crashed_primary ? flag::crashed_primary : 0;
+    out.flags |= has_no_own_changes(target) && shake.peer_is_lockstep() ? flag::idle : 0;
+    out.flags |= sent.last_sent_unbroken ? flag::unbroken_sync : 0;
+    out.flags |= has_differences ? flag::has_differences : 0;
+    out.flags |= sent.last_sent_stayed ? flag::stayed : 0;
+    out.flags |= own_disk_state(target.own) == disk::inconsistent ? flag::inconsistent : 0;
     if (target.peer.is_numbered()) {
         pair_of(target.peer.all).reports.send_uuids(target, out);
     } else {

@@ -42,8 +42,6 @@ public:
     void disconnect_at_once(std::string_view reason, parting how = parting::refused);
     // From StandAlone: begins to connect.
     void start_connecting();
-    // The peer said good-bye by an agreed state change (TearDown).
-    void peer_left();
     // The peer is out: what was frozen for it goes on, with a generation of our own.
     void thaw_alone();
 
@@ -67,7 +65,6 @@ private:
 
     static std::optional<state::transition_context::negotiated_disks>
     without_peer(const volume& target);
-    void apply(volume& target, const state::change_result& changed);
     void apply(std::vector<moved>& together);
     void at_change(volume& target, const state::volume_state& before,
                    const state::volume_state& after);

@@ -299,7 +299,7 @@ void state_changes::clean_up_link() {
         peer_of(all_).transfers.give_up_peer();
     }
     for (auto& [number, each] : all_.volumes) {
-        if (each->disk != nullptr && each->state.disk >= disk::inconsistent) {
+        if (each->has_disk()) {
             each->disk->store_bitmap();
         }
     }
@@ -327,10 +327,6 @@ void state_changes::drop_link(connection why, std::string_view reason) {
     }
     cleaning_up_ = false;
     start_connecting();
-}
-
-void state_changes::peer_left() {
-    drop_link(connection::tear_down, {});
 }
 
 void state_changes::disconnect_at_once(std::string_view reason, parting how) {

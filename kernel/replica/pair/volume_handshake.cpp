@@ -135,9 +135,20 @@ void volume_handshake::peer_removes(peer_volume& target) {
     pair_of(all_).states.forget_peer_of(target);
     all_.reads.peer_lost(target);
     peer_.transfers.give_up_peer_of(target.own);
-    if (target.own.disk != nullptr && target.own.state.disk >= disk::inconsistent) {
+    if (target.own.has_disk()) {
         target.own.disk->store_bitmap();
     }
+}
+
+bool volume_handshake::give_up_unmentioned() {
+    bool found = false;
+    peer_.each_volume([&found](peer_volume& each) {
+        if (each.presence == peer_presence::unknown) {
+            each.presence = peer_presence::missing;
+            found = true;
+        }
+    });
+    return found;
 }
 
 // A peer that has taken a STATE of ours has sent all that it has before: of what it has not
@@ -146,14 +157,7 @@ void volume_handshake::note_missing(const state::volume_state& reported) {
     if (reported.connection < connection::connected) {
         return;
     }
-    bool some_missing = false;
-    peer_.each_volume([&some_missing](peer_volume& each) {
-        if (each.presence == peer_presence::unknown) {
-            each.presence = peer_presence::missing;
-            some_missing = true;
-        }
-    });
-    if (some_missing) {
+    if (give_up_unmentioned()) {
         all_.defer([this] { pair_of(all_).states.peer_lacks_volumes(); });
     }
 }

@@ -44,6 +44,8 @@ public:
     // UUIDS and STATE: with SIZES, or when the peer's SIZES have been taken.
     void send_generation(peer_volume& target);
     void peer_was_heard(peer_volume& target);
+    // Volumes that the peer has not mentioned count as missing there. False: there is none.
+    bool give_up_unmentioned();
     void enter_parameters(const std::function<void()>& before_volumes = {});
     // What state_received() would come to. It ends the connection unless that is yes.
     vote vote_on(const peer_volume& target, const wire::state_word& word) const;
@@ -61,8 +63,8 @@ private:
     state::numbered_decision decision_on(const peer_volume& target,
                                          const state::handshake_input& input) const;
     bool presents_other_data(const peer_volume& target, const state::volume_state& reported) const;
-    bool decide(peer_volume& target, const state::peer_state_facts& facts, bool& take_over,
-                state::connection& next);
+    void decide(peer_volume& target, const state::peer_state_facts& facts,
+                state::peer_state_view view);
     void mark_all(peer_volume& target, const state::peer_state_facts& facts,
                   state::connection decided);
     bool demote_victim();

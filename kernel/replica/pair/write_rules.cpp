@@ -135,8 +135,7 @@ struct pair_writes final : write_rules {
         }
         flush.started = true;
         if (std::exchange(target.has_lost_writes, false)) {
-            all.writes.complete(flush, EIO);
-            all.writes.retire(flush);
+            all.writes.finish(flush, EIO);
             return;
         }
         // With protocol C a flush covers the peer too: it waits until the peer has acknowledged
@@ -194,8 +193,7 @@ struct pair_writes final : write_rules {
         const bool kept = (local && target.state.disk == disk::up_to_date) ||
                           (remote && at_peer(target).state.peer_disk == disk::up_to_date);
         if (!kept && reaches_peer && !remote) {
-            all.writes.complete(write, EIO);
-            all.writes.retire(write);
+            all.writes.finish(write, EIO);
             return;
         }
         if (!kept) {

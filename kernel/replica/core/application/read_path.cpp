@@ -15,10 +15,6 @@ bool read_path::good_here(const volume& target, const app_request& read) const {
            context_.plane->reads.own_disk_has(read);
 }
 
-peer_volume* read_path::good_peer(const volume& target) const {
-    return context_.plane->reads.peer_to_read_from(target);
-}
-
 void read_path::begin_again(app_request& read) {
     read.block_id = 0;
     read.started = false;
@@ -27,7 +23,7 @@ void read_path::begin_again(app_request& read) {
 }
 
 bool read_path::prefer_peer(volume& target, const app_request& read) {
-    const peer_volume* const there = good_peer(target);
+    const peer_volume* const there = context_.plane->reads.peer_to_read_from(target);
     if (there == nullptr) {
         return false;
     }
@@ -82,13 +78,13 @@ void read_path::start(app_request& read) {
     volume& target = *read.target;
     const bool is_local = good_here(target, read) && !prefer_peer(target, read);
     context_.plane->reads.read_begins(read, is_local);
-    if (is_local) {
-        from_disk(read);
-    } else if (good_peer(target) != nullptr) {
-        from_peer(read, *good_peer(target));
-    } else {
-        context_.plane->reads.no_source(read, false);
-    }
+    is_local ? from_disk(read) : from_good_peer(read, false);
+}
+
+void read_path::from_good_peer(app_request& read, bool own_disk_has_failed) {
+    peer_volume* const there = context_.plane->reads.peer_to_read_from(*read.target);
+    there != nullptr ? from_peer(read, *there)
+                     : context_.plane->reads.no_source(read, own_disk_has_failed);
 }
 
 void read_path::from_disk(app_request& read) {
@@ -118,12 +114,7 @@ void read_path::local_done(app_request& read) {
         return;
     }
     // Whatever the policy did with the disk: the peer may have the data.
-    volume& target = *read.target;
-    if (good_peer(target) != nullptr) {
-        from_peer(read, *good_peer(target));
-    } else {
-        context_.plane->reads.no_source(read, true);
-    }
+    from_good_peer(read, true);
 }
 
 // The device may write into the read's memory whenever it likes, so the reader gets other memory.
@@ -163,32 +154,37 @@ bool read_path::leave_memory_to_disk(app_request& read) {
     return true;
 }
 
+static bool is_sent_to(const app_request& read, const peer_volume& there) {
+    return read.target == &there.own && read.op == io_request::operation::read &&
+           read.at[there.peer.id].net == net_part::sent;
+}
+
+static void end_at_peer(app_request& read, peer_volume& there, net_part result) {
+    --there.counters.net_pending;
+    --there.counters.pending_reads;
+    read.at[there.peer.id].net = result;
+}
+
 void read_path::reply_received(peer_volume& there, const wire::data_header& head,
                                std::uint32_t size, const buffer_ref& data) {
-    app_request* read = write_path_.find(head.block_id);
-    if (read == nullptr || read->target != &there.own ||
-        read->at[there.peer.id].net != net_part::sent || read->op != io_request::operation::read ||
-        read->sector != head.sector || read->size != size) {
+    app_request* const read = write_path_.find(head.block_id);
+    if (read == nullptr || !is_sent_to(*read, there) || read->sector != head.sector ||
+        read->size != size) {
         there.peer.protocol_error("DATA_REPLY for a read that is not under way");
         return;
     }
     std::memcpy(read->memory, data.data(), size);
-    --there.counters.net_pending;
-    --there.counters.pending_reads;
-    read->at[there.peer.id].net = net_part::acknowledged;
+    end_at_peer(*read, there, net_part::acknowledged);
     read->parent->is_direct ? finish(*read, 0) : context_.plane->reads.read_ended(*read, false);
 }
 
 void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
-    app_request* read = write_path_.find(ack.block_id);
-    if (read == nullptr || read->target != &there.own ||
-        read->at[there.peer.id].net != net_part::sent || read->op != io_request::operation::read) {
+    app_request* const read = write_path_.find(ack.block_id);
+    if (read == nullptr || !is_sent_to(*read, there)) {
         there.peer.protocol_error("NEG_DREPLY for a read that is not under way");
         return;
     }
-    --there.counters.net_pending;
-    --there.counters.pending_reads;
-    read->at[there.peer.id].net = net_part::failed;
+    end_at_peer(*read, there, net_part::failed);
     if (!read->parent->is_direct) {
         context_.plane->reads.peer_failed(*read, there);
     } else if (peer_volume* const next = context_.plane->reads.source(there.own, read)) {
@@ -199,22 +195,16 @@ void read_path::refused(peer_volume& there, const wire::block_ack& ack) {
 }
 
 void read_path::peer_lost(peer_volume& there) {
-    volume& target = there.own;
-    for (app_request* each : target.application_requests) {
-        if (each->op == io_request::operation::read &&
-            each->at[there.peer.id].net == net_part::sent) {
-            each->at[there.peer.id].net = net_part::none;
-
-            --there.counters.net_pending;
-            --there.counters.pending_reads;
+    for (app_request* each : there.own.application_requests) {
+        if (is_sent_to(*each, there)) {
+            end_at_peer(*each, there, net_part::none);
             each->parent->is_direct ? finish(*each, EAGAIN) : begin_again(*each);
         }
     }
 }
 
 void read_path::finish(app_request& read, int error) {
-    write_path_.complete(read, error);
-    write_path_.retire(read);
+    write_path_.finish(read, error);
 }
 
 } // namespace lockstep::replica

@@ -31,8 +31,7 @@ public:
 
 private:
     bool prefer_peer(volume& target, const app_request& read);
-    // Null: no peer has the data.
-    peer_volume* good_peer(const volume& target) const;
+    void from_good_peer(app_request& read, bool own_disk_has_failed);
     bool leave_memory_to_disk(app_request& read);
     void from_peer(app_request& read, peer_volume& there);
     void start_directly(app_request& read);

@@ -35,8 +35,7 @@ void write_path::start_write(app_request& write) {
         ((target.has_disk() && !target.disk->frees_space()) ||
          std::ranges::any_of(context_.peers, lacks_trim))) {
         write.local = local_part::done;
-        complete(write, 0);
-        retire(write);
+        finish(write, 0);
         return;
     }
     if (!target.waiting_overlap.empty() || must_wait(target, write)) {

@@ -187,8 +187,7 @@ void write_path::start(app_request& request) {
     if (has_range && request.sector + request.sectors() > target.size_sectors) {
         // The device has shrunk since it was asked for.
         request.started = true;
-        complete(request, request.op == io_request::operation::read ? EIO : ENOSPC);
-        retire(request);
+        finish(request, request.op == io_request::operation::read ? EIO : ENOSPC);
         return;
     }
     switch (request.op) {
@@ -219,8 +218,7 @@ void write_path::hold(app_request& write) {
 void write_path::go(app_request& write) {
     volume& target = *write.target;
     if (context_.fails_all(target)) {
-        complete(write, EIO);
-        retire(write);
+        finish(write, EIO);
         return;
     }
     // A change of the size waits for one that has lost a conflict, and still holds the log.

@@ -52,6 +52,13 @@ public:
     void finish_local(app_request& request, int error);
     void complete(app_request& request, int error);
     void retire(app_request& request);
+    // Both, for a request that nothing else waits for.
+    void finish(app_request& request, int error) {
+        complete(request, error);
+        retire(request);
+    }
+    // One of its parts has ended.
+    void advance(app_request& write) { write.completed ? retire(write) : check_complete(write); }
     app_request* find(std::uint64_t block_id) const;
     void assign_block_id(app_request& request);
     // Ends everything that waits for the disk of this volume, which is not coming back.

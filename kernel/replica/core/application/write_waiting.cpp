@@ -89,8 +89,7 @@ void write_path::end_queued(volume& target, int error) {
 void write_path::end_waiting(volume& target, int error) {
     while (app_request* request = target.waiting_data.pop_front()) {
         request->started = true;
-        complete(*request, error);
-        retire(*request);
+        finish(*request, error);
     }
 }
 

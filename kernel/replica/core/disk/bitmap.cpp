@@ -197,25 +197,6 @@ std::uint64_t bitmap::clear(std::uint64_t sector, std::uint64_t sectors) {
     return change<false>((sector + sectors_per_bit - 1) / sectors_per_bit, end_bit);
 }
 
-bool bitmap::any_in(std::uint64_t sector, std::uint64_t sectors) const {
-    if (sectors == 0 || sector >= device_sectors_) {
-        return false;
-    }
-    const std::uint64_t last = sector + std::min(sectors, device_sectors_ - sector) - 1;
-    // The search is bounded by the range; most ranges lie within one page.
-    const std::uint64_t end = last / sectors_per_bit + 1;
-    std::uint64_t from = sector / sectors_per_bit;
-    while (from < end) {
-        const std::uint64_t part = std::min(end, (page_of_bit(from) + 1) * bits_per_page);
-        if (page_counts_[page_of_bit(from)] != 0 &&
-            next_one(from, part, [this](std::uint64_t at) { return words_[at]; }) != none) {
-            return true;
-        }
-        from = part;
-    }
-    return false;
-}
-
 std::uint64_t bitmap::count_in(std::uint64_t sector, std::uint64_t sectors) const {
     if (sectors == 0 || sector >= device_sectors_) {
         return 0;
@@ -252,36 +233,18 @@ std::uint64_t bitmap::count_run(std::uint64_t bit, std::uint64_t count) const {
     return found;
 }
 
-std::uint64_t bitmap::find_next_set(std::uint64_t from) const {
+std::uint64_t bitmap::find_next(std::uint64_t from, bool is_set) const {
     while (from < bits_) {
-        const std::uint64_t page =
-            next_one(page_of_bit(from), pages_, [this](std::uint64_t at) { return any_[at]; });
+        const std::uint64_t page = next_one(page_of_bit(from), pages_, [&](std::uint64_t at) {
+            return is_set ? any_[at] : ~full_[at];
+        });
         if (page == none) {
             return none;
         }
         from = std::max(from, page * bits_per_page);
         const std::uint64_t end = std::min(bits_, (page + 1) * bits_per_page);
-        const std::uint64_t found =
-            next_one(from, end, [this](std::uint64_t at) { return words_[at]; });
-        if (found != none) {
-            return found;
-        }
-        from = end;
-    }
-    return none;
-}
-
-std::uint64_t bitmap::find_next_clear(std::uint64_t from) const {
-    while (from < bits_) {
-        const std::uint64_t page =
-            next_one(page_of_bit(from), pages_, [this](std::uint64_t at) { return ~full_[at]; });
-        if (page == none) {
-            return none;
-        }
-        from = std::max(from, page * bits_per_page);
-        const std::uint64_t end = std::min(bits_, (page + 1) * bits_per_page);
-        const std::uint64_t found =
-            next_one(from, end, [this](std::uint64_t at) { return ~words_[at]; });
+        const std::uint64_t found = next_one(
+            from, end, [&](std::uint64_t at) { return is_set ? words_[at] : ~words_[at]; });
         if (found != none) {
             return found;
         }

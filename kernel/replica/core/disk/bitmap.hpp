@@ -53,7 +53,9 @@ public:
     std::uint64_t set(std::uint64_t sector, std::uint64_t sectors);
     std::uint64_t clear(std::uint64_t sector, std::uint64_t sectors);
     // Whether any, and how many, of the blocks touched by the range are set.
-    bool any_in(std::uint64_t sector, std::uint64_t sectors) const;
+    bool any_in(std::uint64_t sector, std::uint64_t sectors) const {
+        return count_in(sector, sectors) != 0;
+    }
     std::uint64_t count_in(std::uint64_t sector, std::uint64_t sectors) const;
 
     // Bit ranges, clipped to bits().
@@ -62,8 +64,8 @@ public:
     std::uint64_t clear_run(std::uint64_t bit, std::uint64_t count);
     std::uint64_t count_run(std::uint64_t bit, std::uint64_t count) const;
     // The first set (clear) bit at or after `from`, or none.
-    std::uint64_t find_next_set(std::uint64_t from) const;
-    std::uint64_t find_next_clear(std::uint64_t from) const;
+    std::uint64_t find_next_set(std::uint64_t from) const { return find_next(from, true); }
+    std::uint64_t find_next_clear(std::uint64_t from) const { return find_next(from, false); }
     void set_all();
     void clear_all();
 
@@ -135,6 +137,7 @@ private:
     }
 
     std::uint64_t bits_in_page(std::uint64_t page) const;
+    std::uint64_t find_next(std::uint64_t from, bool is_set) const;
     void recount(std::uint64_t page, std::uint32_t count);
     template <bool Set>
     std::uint64_t change(std::uint64_t first, std::uint64_t end);

@@ -145,7 +145,9 @@ void metadata_moves::renew_log(volume& target, const options::disk_options& want
 }
 
 void metadata_moves::end(volume& target) {
-    LOCKSTEP_CHECK(target.move != nullptr);
+    if (target.move == nullptr) {
+        return;
+    }
     for (std::size_t index = 0; index < target.move->held_links; ++index) {
         context_.peers[index]->link.release_data();
     }
@@ -227,9 +229,7 @@ void metadata_moves::start(volume& target) {
     } else if (same_places(job.layout, own.layout)) {
         own.properties = job.properties;
         own.layout = job.layout;
-        job.now = metadata_move_job::phase::moved;
-        auto done = std::move(job.done);
-        done({});
+        finish(target);
         return;
     }
     if (!job.log_options) {

@@ -69,7 +69,7 @@ public:
     // held; whoever called begin() calls end() after that. A job is under way until then.
     void begin(volume& target, const disk_properties& properties, const format::geometry& layout,
                std::function<void(result<>)> done);
-    void end(volume& target);
+    void end(volume& target); // does nothing without a job
     // Beside another Primary the data connection is read on until our own writes are acknowledged;
     // but nothing that follows a SIZES.
     void stop_reading(volume& target);

@@ -26,9 +26,7 @@ void keepalive::stop() {
     ping_sent_ = never;
     sent_ = 0;
     answered_ = 0;
-    auto waiting = std::move(waiting_);
-    waiting_.clear();
-    for (auto& each : waiting) {
+    for (auto& each : std::exchange(waiting_, {})) {
         each.done(false);
     }
 }

@@ -58,11 +58,10 @@ std::size_t packet_queue::gather(std::span<output_segment> segments) const {
     return used;
 }
 
-std::size_t packet_queue::sent(std::size_t bytes, sent_writes& writes) {
+void packet_queue::sent(std::size_t bytes, sent_writes& writes) {
     LOCKSTEP_CHECK(bytes <= bytes_);
     bytes_ -= bytes;
     offset_ += bytes;
-    std::size_t completed = 0;
     while (outgoing_packet* packet = queue_.front()) {
         if (offset_ < packet->size()) {
             break;
@@ -71,12 +70,10 @@ std::size_t packet_queue::sent(std::size_t bytes, sent_writes& writes) {
         queue_.remove(*packet);
         app_request* const write = packet->write;
         pool_.give_back(*packet);
-        ++completed;
         if (write != nullptr) {
             writes.handed_over(*write);
         }
     }
-    return completed;
 }
 
 void packet_queue::clear() {

@@ -53,8 +53,7 @@ public:
     std::size_t bytes() const { return bytes_; }
 
     std::size_t gather(std::span<output_segment> segments) const;
-    // Returns how many packets were completed.
-    std::size_t sent(std::size_t bytes, sent_writes& writes);
+    void sent(std::size_t bytes, sent_writes& writes);
     void clear();
 
 private:

@@ -3,6 +3,7 @@
 #include "kernel/replica/core/peer/peer_epochs.hpp"
 
 #include <algorithm>
+#include <memory>
 
 #include "kernel/replica/core/disk/disks.hpp"
 #include "kernel/replica/core/resource_context.hpp"
@@ -19,17 +20,6 @@ constexpr instant flush_put_off_max = milliseconds(50);
 constexpr std::uint32_t put_off_writes_max = 1024;
 
 } // namespace
-
-void peer_epoch::reset() {
-    serial = 0;
-    writes = 0;
-    refused = 0;
-    active = 0;
-    ended = false;
-    holds_later = false;
-    flushed = false;
-    failed = false;
-}
 
 peer_epochs::peer_epochs(peer& of, disk_management& disks)
     : peer_(of), context_(of.context), disks_(disks),

@@ -48,7 +48,6 @@ struct peer_epoch : list_hook<in_receiver> {
     bool failed = false;      // some of it can't be made durable: never acknowledged
     intrusive_list<peer_request, in_waiting> waiting;
 
-    void reset();
     // The sender has marked the refused writes, so only the others make the epoch fail.
     void lose_writes() { failed |= writes > refused; }
 };

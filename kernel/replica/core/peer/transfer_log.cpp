@@ -1,6 +1,7 @@
 #include "kernel/replica/core/peer/transfer_log.hpp"
 
 #include <cstring>
+#include <memory>
 #include <utility>
 
 #include <fmt/format.h>
@@ -17,19 +18,6 @@ namespace {
 constexpr instant barrier_put_off_max = milliseconds(10);
 
 } // namespace
-
-void epoch::reset() {
-    number = 0;
-    writes = 0;
-    confirmed = 0;
-    closed = false;
-    barrier_sent = false;
-    hurried = false;
-    link_serial = 0;
-    conflicted = false;
-    covers_earlier = false;
-    waiting.clear();
-}
 
 // Every request can be in an epoch of its own, and one more is open.
 transfer_log::transfer_log(peer& to, write_path& writes)
@@ -157,10 +145,6 @@ void transfer_log::send_barriers(const epoch* before) {
     if (unsent_ == nullptr || !unsent_->closed) {
         put_off_.cancel();
     }
-}
-
-void transfer_log::send_due_barriers(const epoch& before) {
-    send_barriers(&before);
 }
 
 void transfer_log::queue_ran_dry() {
@@ -411,7 +395,7 @@ void transfer_log::send_empty_writes(request_list& received) {
             continue;
         }
         epoch& open = current();
-        send_due_barriers(open);
+        send_barriers(&open);
         ++open.writes;
         open.covers_earlier = true;
         for (app_request* write : received) {

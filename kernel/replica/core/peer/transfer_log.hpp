@@ -71,8 +71,6 @@ struct epoch : list_hook<in_log> {
     request_list flushes;
     // Likewise; or for the link to be lost.
     std::vector<std::function<void()>> waiting;
-
-    void reset();
 };
 
 class transfer_log {
@@ -86,8 +84,8 @@ public:
     bool make_room();
     // Puts a write that will be sent into the current epoch.
     void add(app_request& write);
-    // Called before each DATA: sends the barriers of all earlier epochs.
-    void send_due_barriers(const epoch& before);
+    // Sends the barriers of all closed epochs before that one, or of all if it is null.
+    void send_barriers(const epoch* before);
     void close_current();
     // Somebody waits for what was sent to be durable on the peer, or for room: it is to flush now.
     // (A Lockstep peer puts its flush off for a moment otherwise; UNPLUG_REMOTE tells it not to,
@@ -137,7 +135,6 @@ private:
     // `received`: what of that is still known; it ends with the new epochs.
     void send_empty_writes(request_list& received);
     epoch& current();
-    void send_barriers(const epoch* before);
     bool may_put_off() const;
     void retire(epoch& which, const for_write& on_stable);
     void join_conflicted();

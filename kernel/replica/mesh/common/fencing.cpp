@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "kernel/replica/machinery/handler_retry.hpp"
+#include "kernel/replica/core/helpers.hpp"
 #include "kernel/replica/mesh/common/engine_restart.hpp"
 #include "kernel/replica/mesh/common/predicates.hpp"
 #include "kernel/state/fence_answer.hpp"
@@ -90,13 +90,13 @@ void fencing::call_handler(peer& remote, handler kind, const char* reason,
     call.up_to_date_nodes = current_nodes(resource_);
     handler_ = kind;
     const auto ended = [this, &remote, number = term_.number, link = remote.link.serial,
-                        done = std::move(done)](std::uint64_t, int exit_code) {
+                        done = std::move(done)](int exit_code) {
         handler_ = handler::none;
         if (term_.number == number && remote.link.serial == link) {
             done(exit_code);
         }
     };
-    resource_.helpers.call_with_id(std::move(call), schedule_of(resource_).callback(ended));
+    resource_.helpers.call(std::move(call), schedule_of(resource_).callback(ended));
 }
 
 void fencing::fence_peer(peer& remote, const char* reason) {

@@ -98,8 +98,7 @@ void retry_write(app_request& write) {
         writes.begin_again(write);
         return;
     }
-    writes.complete(write, EIO);
-    writes.retire(write);
+    writes.finish(write, EIO);
 }
 
 } // namespace lockstep::replica::mesh

@@ -170,16 +170,14 @@ void check_complete(app_request& request) {
     }
     const service now = service_of(device);
     if (now == service::fails) {
-        writes.complete(request, EIO);
-        writes.retire(request);
+        writes.finish(request, EIO);
     } else if (request.is_void && !request.is_in_stream()) {
         retry_write(request);
     } else if (request.is_void || now == service::waits) {
         writes.park(request);
     } else {
         count_completed(*led_volume(device), request);
-        writes.complete(request, 0);
-        writes.retire(request);
+        writes.finish(request, 0);
     }
 }
 
