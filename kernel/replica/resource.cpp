@@ -1,7 +1,6 @@
 #include "kernel/replica/resource.hpp"
 
 #include "kernel/replica/assembly.hpp"
-#include "kernel/replica/commands/status_view.hpp"
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {
@@ -76,10 +75,6 @@ void resource::device_removed(volume_number number) {
 void resource::check_openers(std::function<void()> done, bool asks_peers) {
     parts_->access.check_openers(std::move(done), asks_peers);
     parts_->settle();
-}
-
-resource_status resource::status() const {
-    return view_status(*parts_);
 }
 
 const char* resource::broken_invariant() const {

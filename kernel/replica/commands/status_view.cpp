@@ -1,9 +1,10 @@
-#include "kernel/replica/commands/status_view.hpp"
-
+// Gathers what status shows from the mechanisms.
 #include <fmt/format.h>
 
+#include "kernel/replica/assembly.hpp"
 #include "kernel/replica/machinery/machinery.hpp"
 #include "kernel/replica/machinery/waiting_reasons.hpp"
+#include "kernel/replica/resource.hpp"
 
 namespace lockstep::replica {
 namespace {
@@ -120,7 +121,8 @@ volume_status view_volume(const machinery& all, const volume& target) {
 
 } // namespace
 
-resource_status view_status(const machinery& all) {
+resource_status resource::status() const {
+    const machinery& all = *parts_;
     resource_status out;
     out.name = all.name;
     out.role = all.common.role;
@@ -130,7 +132,7 @@ resource_status view_status(const machinery& all) {
     out.suspended_fencing = all.common.suspended_fencing;
     out.is_auto_promoted = all.access.is_automatic_primary();
     out.peers.values.resize(all.peers.size());
-    for (const peer* each : all.peers) {
+    for (const replica::peer* each : all.peers) {
         out.peers[each->id] = view_peer(*each);
     }
     out.resource = all.resource_options;

@@ -4,7 +4,7 @@ pkg_check_modules(XXHASH REQUIRED libxxhash>=0.8)
 
 lockstep_room(kernel/replica/core
   SOURCES
-    application/commit_predictor.cpp application/read_path.cpp application/write_admission.cpp
+    application/read_path.cpp application/write_admission.cpp
     application/write_completion.cpp application/write_path.cpp application/write_waiting.cpp
     disk/activity_log.cpp disk/attach.cpp disk/bitmap.cpp disk/disks.cpp disk/local_disk.cpp
     disk/local_disk_bitmaps.cpp disk/local_disk_intent.cpp disk/local_disk_log.cpp disk/logical_block.cpp
@@ -15,7 +15,7 @@ lockstep_room(kernel/replica/core
     peer/peer_reads.cpp peer/peer_requests.cpp peer/peer_settings.cpp peer/peer_writes.cpp
     peer/rate_marks.cpp peer/read_lease.cpp peer/receiver.cpp peer/resync.cpp
     peer/resync_gate.cpp peer/resync_pace.cpp peer/resync_source.cpp peer/resync_target.cpp
-    peer/resync_throttle.cpp peer/sent_writes.cpp peer/transfer_log.cpp
+    peer/sent_writes.cpp peer/transfer_log.cpp
     peer/two_phase_commit.cpp peer/write_conflicts.cpp resource_context.cpp scrub/disk_access.cpp
     scrub/job.cpp scrub/participants.cpp scrub/scrub.cpp
   DEPENDS kernel/format kernel/wire kernel/replica/api

@@ -8,7 +8,6 @@
 #include "kernel/replica/mesh/common/transitions.hpp"
 #include "kernel/replica/mesh/native/leader.hpp"
 #include "kernel/replica/mesh/plane.hpp"
-#include "kernel/replica/mesh/rules.hpp"
 
 namespace lockstep::replica::mesh {
 namespace {

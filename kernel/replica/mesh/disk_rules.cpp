@@ -3,7 +3,7 @@
 #include "kernel/replica/mesh/common/records.hpp"
 #include "kernel/replica/mesh/common/sizes.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
-#include "kernel/replica/mesh/rules.hpp"
+#include "kernel/replica/mesh/plane.hpp"
 
 namespace lockstep::replica::mesh {
 namespace {

@@ -2,7 +2,7 @@
 
 #include "kernel/replica/mesh/common/connections.hpp"
 #include "kernel/replica/mesh/common/service.hpp"
-#include "kernel/replica/mesh/rules.hpp"
+#include "kernel/replica/mesh/plane.hpp"
 
 namespace lockstep::replica::mesh {
 namespace {

@@ -7,7 +7,6 @@
 #include "kernel/replica/mesh/common/records.hpp"
 #include "kernel/replica/mesh/drbd9/protocol.hpp"
 #include "kernel/replica/mesh/native/protocol.hpp"
-#include "kernel/replica/mesh/rules.hpp"
 
 namespace lockstep::replica::mesh {
 

@@ -3,7 +3,7 @@
 #include "kernel/replica/mesh/common/pass_on.hpp"
 #include "kernel/replica/mesh/common/primary_path.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
-#include "kernel/replica/mesh/rules.hpp"
+#include "kernel/replica/mesh/plane.hpp"
 
 namespace lockstep::replica::mesh {
 namespace {

@@ -1,5 +1,5 @@
 #include "kernel/replica/mesh/common/transitions.hpp"
-#include "kernel/replica/mesh/rules.hpp"
+#include "kernel/replica/mesh/plane.hpp"
 
 namespace lockstep::replica::mesh {
 namespace {

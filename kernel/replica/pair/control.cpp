@@ -2,7 +2,6 @@
 
 #include "kernel/replica/machinery/waiting_reasons.hpp"
 #include "kernel/replica/pair/invariants.hpp"
-#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica {
 

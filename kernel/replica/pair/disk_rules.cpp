@@ -6,7 +6,6 @@
 #include "kernel/base/marker.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/replica/pair/promotion.hpp"
-#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica::pair {
 

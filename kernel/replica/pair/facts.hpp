@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "kernel/replica/core/control_plane.hpp"
 #include "kernel/replica/pair/generation_probe.hpp"
 #include "kernel/state/generation.hpp"
 #include "kernel/state/numbered_handshake.hpp"
@@ -135,5 +136,15 @@ struct peer_volume_facts {
     // SYNC_UUID of a source that was ready before our bitmap was stored (StartingSyncT).
     std::optional<std::uint64_t> early_sync_uuid;
 };
+
+// The pair as the data path sees it.
+extern const write_rules& rules_for_writes;
+extern const read_rules& rules_for_reads;
+extern const disk_rules& rules_for_disks;
+extern const link_rules& rules_for_links;
+extern const state_rules& rules_for_states;
+extern const sync_rules& rules_for_syncs;
+extern const scrub_rules& rules_for_scrubs;
+extern const command_rules& rules_for_commands;
 
 } // namespace lockstep::replica::pair

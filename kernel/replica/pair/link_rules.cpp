@@ -4,7 +4,6 @@
 #include "kernel/replica/core/peer/arrival.hpp"
 #include "kernel/replica/core/scrub/scrub.hpp"
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica::pair {
 

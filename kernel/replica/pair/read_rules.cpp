@@ -2,7 +2,6 @@
 #include <cerrno>
 
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica::pair {
 

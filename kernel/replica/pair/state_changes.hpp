@@ -20,7 +20,7 @@ public:
 
     state::transition_context context(const volume* about) const;
 
-    // Only state_rules.cpp calls these two. All others use force_state() or request_state(),
+    // Only the pair's state_rules call these two. All others use force_state() or request_state(),
     // because a
     // handler or a store that the pair began may end after it has become a mesh.
     // Changes one volume. A change of what all volumes share (role, suspension) reaches all.

@@ -1,5 +1,4 @@
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica::pair {
 

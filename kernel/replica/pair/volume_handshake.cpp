@@ -79,11 +79,14 @@ bool volume_handshake::needs_generation_for_marks(const peer_volume& target) con
            (own.disk->bits.weight() > 0 || pair_of(all_).sizes.may_grow(target));
 }
 
+static void send_settings_and_sizes(peer_volume& target) {
+    target.sequence = target.peer_sequence = 0;
+    target.peer.handshake.send_sync_settings(target);
+    pair_of(target.peer.all).sizes.send(target, target.own.size_sectors, 0);
+}
+
 void volume_handshake::send_volume(peer_volume& target) {
-    target.sequence = 0;
-    target.peer_sequence = 0;
-    peer_.handshake.send_sync_settings(target);
-    pair_of(all_).sizes.send(target, target.own.size_sectors, 0);
+    send_settings_and_sizes(target);
     // Blocks that are marked because the device grows now are to be in our UUIDS.
     notes(target).handshake_due = pair_of(all_).sizes.may_grow(target) && !notes(target).sizes;
     notes(target).hears_first = peer_.is_numbered() ? pair_of(all_).connecting.is_open() &&
@@ -115,10 +118,7 @@ void volume_handshake::peer_has(peer_volume& target) {
     target.presence = peer_presence::there;
     if (was_missing && notes(target).handshake_sent &&
         target.state.connection == connection::wf_report_params) {
-        target.sequence = 0;
-        target.peer_sequence = 0;
-        peer_.handshake.send_sync_settings(target);
-        pair_of(all_).sizes.send(target, target.own.size_sectors, 0);
+        send_settings_and_sizes(target);
         pair_of(all_).states.send_uuids(target);
     }
 }

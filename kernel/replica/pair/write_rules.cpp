@@ -4,7 +4,6 @@
 
 #include "kernel/replica/pair/completion.hpp"
 #include "kernel/replica/pair/control.hpp"
-#include "kernel/replica/pair/rules.hpp"
 
 namespace lockstep::replica::pair {
 

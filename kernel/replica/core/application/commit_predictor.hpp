@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <utility>
 
 namespace lockstep::replica {
 
@@ -18,11 +19,29 @@ public:
     bool expects_commit() const {
         return coverage_ == coverage::complete && writes_ == 0 && (history_ & pattern_) == pattern_;
     }
-    void write_begins(bool as_commit);
+    void write_begins(bool as_commit) {
+        coverage_ = as_commit ? coverage::pending : coverage::unknown;
+        ++writes_;
+        ++open_;
+    }
     // False: the flush has nothing to do, and ended() is not called for it.
-    bool flush_begins();
+    bool flush_begins() {
+        const std::uint64_t writes = std::exchange(writes_, 0);
+        if (writes != 0) {
+            history_ = static_cast<std::uint8_t>(history_ << 1U | (writes == 1 ? 1U : 0U));
+        }
+        if (writes == 1 && coverage_ == coverage::complete) {
+            return false;
+        }
+        coverage_ = open_++ == 0 ? coverage::pending : coverage::unknown;
+        return true;
+    }
     // For a write or a flush.
-    void ended(bool has_succeeded);
+    void ended(bool has_succeeded) {
+        --open_;
+        coverage_ = has_succeeded && coverage_ == coverage::pending ? coverage::complete
+                                                                    : coverage::unknown;
+    }
     // Disks, peers or the role have changed, so the next flush must reach the disks.
     void invalidate() { coverage_ = coverage::unknown; }
 

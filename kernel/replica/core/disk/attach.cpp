@@ -39,16 +39,6 @@ error unreadable(int errno_value, const char* what) {
 
 } // namespace
 
-void attach_job::released::operator()(std::byte* memory) const noexcept {
-    std::free(memory);
-}
-
-attach_job::attach_job() {
-    void* got = std::aligned_alloc(format::block_bytes, chunk_bytes);
-    LOCKSTEP_CHECK(got != nullptr);
-    buffer.reset(static_cast<std::byte*>(got));
-}
-
 template <void (disk_management::*Done)(volume&, int)>
 void disk_management::read_metadata(volume& target, std::uint64_t offset, std::uint32_t size,
                                     std::size_t at) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <functional>
 #include <memory>
 #include <vector>
@@ -14,16 +15,18 @@
 
 namespace lockstep::replica {
 
+// Memory that is aligned for direct I/O.
+using io_memory = std::unique_ptr<std::byte, void (*)(void*)>;
+inline io_memory allocate_io_memory(std::size_t bytes) {
+    void* const memory = std::aligned_alloc(4096, bytes);
+    LOCKSTEP_CHECK(memory != nullptr);
+    return {static_cast<std::byte*>(memory), std::free};
+}
+
 struct attach_job {
     static constexpr std::size_t chunk_bytes = 1U << 20;
 
-    struct released {
-        void operator()(std::byte* memory) const noexcept;
-    };
-
-    attach_job();
-
-    std::unique_ptr<std::byte, released> buffer; // chunk_bytes, aligned to 4096
+    io_memory buffer = allocate_io_memory(chunk_bytes);
     disk_request request;
     on_outcome done;
     std::vector<std::function<void()>> waiting; // commands for the disk, until this has ended

@@ -16,10 +16,6 @@
 
 namespace lockstep::replica {
 
-void local_disk::released::operator()(std::byte* memory) const noexcept {
-    std::free(memory);
-}
-
 local_disk::local_disk(resource_context& context, volume& owner, const disk_properties& given,
                        write_path& writes, disk_management& disks, replica::checkpoints& tracker)
     : properties(given), context_(context), write_path_(writes), disks_(disks),
@@ -32,17 +28,13 @@ local_disk::local_disk(resource_context& context, volume& owner, const disk_prop
 
 void local_disk::allocate_buffers() {
     const std::size_t blocks = 3 + (1 + page_slots) * on_disk_.bitmaps();
-    void* memory = std::aligned_alloc(format::block_bytes, blocks * format::block_bytes);
-    LOCKSTEP_CHECK(memory != nullptr);
-    memory_.reset(static_cast<std::byte*>(memory));
+    memory_ = allocate_io_memory(blocks * format::block_bytes);
     super_buffer_ = memory_.get();
     checkpoint_buffer_ = super_buffer_ + format::block_bytes;
     log_buffer_ = checkpoint_buffer_ + format::block_bytes;
     log_page_buffer_ = log_buffer_ + format::block_bytes;
     page_buffers_ = log_page_buffer_ + stored_page_bytes();
 }
-
-local_disk::~local_disk() = default;
 
 state::generation local_disk::generation() const {
     return {super.uuids.current, super.uuids.bitmap, super.uuids.history};

@@ -27,14 +27,13 @@
 #include "kernel/replica/api/ports.hpp"
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/core/disk/activity_log.hpp"
+#include "kernel/replica/core/disk/attach_job.hpp"
 #include "kernel/replica/core/disk/bitmap.hpp"
 #include "kernel/replica/core/disk/write_intent.hpp"
 #include "kernel/replica/core/parts.hpp"
 #include "kernel/state/generation.hpp"
 
 namespace lockstep::replica {
-
-struct attach_job;
 
 // Called when something is on stable storage (or could not be stored).
 using on_stored = std::function<void(bool stored)>;
@@ -43,7 +42,6 @@ class local_disk {
 public:
     local_disk(resource_context& context, volume& owner, const disk_properties& properties,
                write_path& writes, disk_management& disks, replica::checkpoints& tracker);
-    ~local_disk();
     local_disk(const local_disk&) = delete;
     local_disk& operator=(const local_disk&) = delete;
 
@@ -269,10 +267,7 @@ private:
     bool stores_intent_ = false;
     bool intent_is_due_ = false; // since that store began
 
-    struct released {
-        void operator()(std::byte* memory) const noexcept;
-    };
-    std::unique_ptr<std::byte, released> memory_; // all I/O buffers of this class, 4096-aligned
+    io_memory memory_{nullptr, nullptr}; // all I/O buffers of this class
     std::byte* super_buffer_ = nullptr;
     std::byte* checkpoint_buffer_ = nullptr;
     std::byte* log_buffer_ = nullptr;

@@ -38,17 +38,16 @@ void set_size(volume& target, std::uint64_t sectors, bool clean, std::function<v
         return;
     }
     local_disk& own = *target.disk;
+    const auto when_stored = [&context, number = target.number, done](auto then) {
+        return [&context, number, done, then](bool stored) {
+            volume* const found = context.find(number);
+            stored&& found != nullptr && found->disk != nullptr ? then(*found) : done(false);
+        };
+    };
     if (own.bits.writing_pages() != 0) {
         // A command has set bits meanwhile, and they are on their way to the disk: that ends first.
-        own.store_bitmap([&context, number = target.number, sectors, clean,
-                          done = std::move(done)](bool stored) mutable {
-            volume* found = context.find(number);
-            if (!stored || found == nullptr || found->disk == nullptr) {
-                done(false);
-                return;
-            }
-            set_size(*found, sectors, clean, std::move(done));
-        });
+        own.store_bitmap(
+            when_stored([=](volume& found) { set_size(found, sectors, clean, done); }));
         return;
     }
     if (!own.resize_bitmaps(sectors, clean ? bitmap::fill::clear : bitmap::fill::set)) {
@@ -59,23 +58,14 @@ void set_size(volume& target, std::uint64_t sectors, bool clean, std::function<v
     own.bits.mark_all_dirty();
     // Until both are stored the old size holds after a crash; the new part is then found grown and
     // is marked as a whole.
-    const volume_number number = target.number;
-    own.store_bitmap([&context, number, sectors, done = std::move(done)](bool stored) {
-        volume* found = context.find(number);
-        if (!stored || found == nullptr || found->disk == nullptr) {
-            done(false);
-            return;
-        }
-        found->disk->super.la_size_sectors = sectors;
-        found->disk->mark_superblock();
-        found->disk->store_superblock([&context, number, sectors, done](bool kept) {
-            volume* again = context.find(number);
-            if (kept && again != nullptr) {
-                announce_size(*again, sectors);
-            }
-            done(kept);
-        });
-    });
+    own.store_bitmap(when_stored([=](volume& found) {
+        found.disk->super.la_size_sectors = sectors;
+        found.disk->mark_superblock();
+        found.disk->store_superblock(when_stored([=](volume& again) {
+            announce_size(again, sectors);
+            done(true);
+        }));
+    }));
 }
 
 } // namespace lockstep::replica

@@ -46,10 +46,7 @@ void handshake::stop() {
     phase_ = phase::idle;
     deadline_.cancel();
     asked_for_secret_ = false;
-    peer_is_lockstep_ = false;
-    peer_incarnation_ = 0;
-    peer_lease_ms_ = 0;
-    peer_rules_ = 0;
+    lockstep_.reset();
     peer_discards_ = false;
     peer_tentative_ = false;
     integrity_.clear();
@@ -74,7 +71,7 @@ void handshake::link_established(bool resolve_conflicts) {
 }
 
 bool handshake::peer_compares_security() const {
-    return peer_.link.rules.checks_integrity && (peer_rules_ & rule_compares_security) != 0;
+    return peer_.link.rules.checks_integrity && (peer_rules() & rule_compares_security) != 0;
 }
 
 void handshake::unexpected(command code) {
@@ -135,11 +132,7 @@ void handshake::features_received(const wire::connection_features& features,
             agreed.version));
         return;
     }
-    const lockstep_words words = agreement->lockstep.value_or(lockstep_words{});
-    peer_is_lockstep_ = agreement->lockstep.has_value();
-    peer_incarnation_ = words.incarnation;
-    peer_lease_ms_ = words.lease_ms;
-    peer_rules_ = words.rules;
+    lockstep_ = agreement->lockstep;
     peer_.link.rules = agreed;
     peer_.link.last_data_bytes = std::min(agreed.data_bytes(), max_io_bytes);
     peer_.link.input(channel::data).set_rules(agreed);
@@ -149,7 +142,7 @@ void handshake::features_received(const wire::connection_features& features,
                        : " (Lockstep)";
     peer_.log(log_level::info,
               fmt::format("Handshake successful: Agreed network protocol version {}{}",
-                          agreed.version, peer_is_lockstep_ ? lockstep : ""));
+                          agreed.version, peer_is_lockstep() ? lockstep : ""));
     peer_.log(log_level::info,
               fmt::format("Feature flags enabled on protocol level: {:#x}", agreed.features));
     if (peer_.net.cram_hmac_alg.empty()) {
@@ -207,7 +200,7 @@ void handshake::enter(handshake_phase next) {
     if (next == phase::proposal) {
         deadline_.cancel();
     } else {
-        peer_.lease.peer_met(peer_is_lockstep_, peer_lease_ms_);
+        peer_.lease.peer_met(peer_is_lockstep(), lockstep_ ? lockstep_->lease_ms : 0);
     }
 }
 

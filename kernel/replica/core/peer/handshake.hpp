@@ -17,6 +17,7 @@
 
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/core/parts.hpp"
+#include "kernel/replica/core/peer/offer.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
@@ -51,7 +52,7 @@ public:
     bool before_parameters() const { return phase_ != phase::parameters; }
     std::string_view integrity_algorithm() const { return integrity_; }
     bool peer_compares_security() const;
-    bool peer_is_lockstep() const { return peer_is_lockstep_; }
+    bool peer_is_lockstep() const { return lockstep_.has_value(); }
     // The last PROTOCOL or PROTOCOL_UPDATE in each direction.
     options::protocol sent_protocol() const { return sent_protocol_; }
     options::protocol received_protocol() const { return received_protocol_; }
@@ -74,8 +75,8 @@ public:
     void exchange_settings();
     void cancel_deadline() { deadline_.cancel(); }
     std::uint64_t own_rules() const { return own_rules_; }
-    std::uint64_t peer_rules() const { return peer_rules_; }
-    std::uint64_t peer_incarnation() const { return peer_incarnation_; }
+    std::uint64_t peer_rules() const { return lockstep_ ? lockstep_->rules : 0; }
+    std::uint64_t peer_incarnation() const { return lockstep_ ? lockstep_->incarnation : 0; }
     bool peer_discards() const { return peer_discards_; }
     void forget_peer_discards() { peer_discards_ = false; }
     bool is_dry_run_of_peer_only() const { return peer_tentative_ && !tentative_; }
@@ -99,10 +100,7 @@ private:
     options::protocol sent_protocol_ = options::protocol::c;
     options::protocol received_protocol_ = options::protocol::c;
     std::optional<wire::connection_settings> early_settings_; // came before the proposal
-    bool peer_is_lockstep_ = false;
-    std::uint64_t peer_incarnation_ = 0; // of its engine; 0: not known
-    std::uint64_t peer_lease_ms_ = 0;
-    std::uint64_t peer_rules_ = 0; // as CONNECTION_FEATURES has them
+    std::optional<lockstep_words> lockstep_; // empty unless the peer is a Lockstep node
     std::uint64_t own_rules_ = 0;
     bool peer_discards_ = false;
     bool peer_tentative_ = false;

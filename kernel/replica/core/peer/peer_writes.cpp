@@ -299,8 +299,7 @@ void peer_writes::submit(peer_request& write) {
 
 void peer_writes::done(peer_request& write, int error) {
     peer_volume& target = *write.target;
-    const bool had_disk = write.disk.finished != nullptr;
-    if (error != 0 && had_disk) {
+    if (error != 0 && write.disk_done != nullptr) {
         if (target.own.disk != nullptr) {
             target.own.disk->mark_for_all(write.sector, write.sectors());
         }

@@ -32,12 +32,34 @@ public:
     void application_waits() { waits_ = true; }
 
     // Whether the limit holds now: after 64 sectors or a wait, for 0.3 s.
-    bool active(instant now);
+    bool active(instant now) {
+        if (used_ > used_sectors_ignored || waits_) {
+            used_ = 0;
+            waits_ = false;
+            until_ = now + hold_time;
+        }
+        const bool limited = min_rate_kib_ != 0 && now < until_;
+        if (limited && !active_) {
+            meter_.restart(now);
+        }
+        active_ = limited;
+        return limited;
+    }
     // Whether one more resync request may begin; it is paid for with spend().
-    bool may_begin(instant now);
+    bool may_begin(instant now) { return sectors_now(now) > 0; }
     // Sectors that may begin now; all ones without limit.
-    std::uint64_t sectors_now(instant now);
-    void spend(std::uint64_t sectors);
+    std::uint64_t sectors_now(instant now) {
+        if (!active(now)) {
+            return ~std::uint64_t{0};
+        }
+        meter_.accrue(now, min_rate_kib_);
+        return meter_.credit() > 0 ? static_cast<std::uint64_t>(meter_.credit()) : 0;
+    }
+    void spend(std::uint64_t sectors) {
+        if (active_) {
+            meter_.spend(sectors);
+        }
+    }
     // When to ask again after may_begin() said no.
     instant next_at(instant now) const { return now + retry_time; }
 

@@ -2,7 +2,7 @@
 
 #include "kernel/replica/mesh/drbd9/protocol.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 static bool read_instead(peer_volume& source, const wire::block_ack& cancelled) {
     peer& from = source.peer;
@@ -63,4 +63,4 @@ void note_unlisted_writes(peer& primary) {
     facts_of(primary).unlisted_through = primary.writes.stream_position;
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

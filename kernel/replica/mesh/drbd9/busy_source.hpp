@@ -9,7 +9,7 @@
 #include "kernel/replica/core/peer/arrival.hpp"
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 // Of such a DATA_REQUEST. A Secondary makes no others.
 inline constexpr std::uint64_t block_id_of_read = wire::block_id_resync - 2;
@@ -21,4 +21,4 @@ void spoil_substitute_reads(const peer_request& write);
 // The Primary may have begun writes by now that are not among the open ones.
 void note_unlisted_writes(peer& primary);
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

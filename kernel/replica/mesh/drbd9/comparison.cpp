@@ -6,7 +6,7 @@
 #include "kernel/replica/mesh/drbd9/resyncs.hpp"
 #include "kernel/state/presentation.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
 
@@ -21,7 +21,7 @@ plan waits(std::string_view why, sync_role sync = sync_role::none) {
 }
 
 bool quorum_is_exclusive(const volume& target) {
-    return state::is_exclusive(mesh::count_votes(target, own_bit(target), 0),
+    return state::is_exclusive(count_votes(target, own_bit(target), 0),
                                target.owner->resource_options.quorum);
 }
 
@@ -87,7 +87,7 @@ plan within_generation(const peer_volume& there, const report& said) {
 
 // No write has completed in an unconfirmed generation, so its disk counts as one of the parent.
 sync_role by_unconfirmed_generation(const peer_volume& there, const report& said) {
-    const mesh::volume_state& own = state_of(there.own);
+    const volume_state& own = state_of(there.own);
     const bool yields_here = own.unconfirmed_generation == own.lineage[0] && is_good(said) &&
                              state::remembers({said.lineage, said.bases}, own.lineage[1]);
     const bool yields_there = says(there, uuid_flag::idle) && is_good(there.own) &&
@@ -124,23 +124,23 @@ plan after_split(const peer_volume& there, const report& said) {
                            "hosts; or where changes are to be lost: drbdadm disconnect; drbdadm "
                            "connect --discard-my-data");
     }
-    if (!target.has_disk(disk::outdated) || !mesh::is_complete(said)) {
+    if (!target.has_disk(disk::outdated) || !is_complete(said)) {
         return {source_if(target.has_disk(disk::outdated))};
     }
     // The split brain is resolved already, and its resync has not changed the disk yet.
     if (is_target(target) || (primaries_here(*target.owner) & primaries_there(there)) != 0) {
         return waits("another resync has to end first");
     }
-    const mesh::victim chosen = mesh::victim_by_policy(there, said, primaries_there(there) != 0);
+    const mesh::victim chosen = victim_by_policy(there, said, primaries_there(there) != 0);
     return chosen == mesh::victim::nobody ? plan{sync_role::none, obstacle::split_brain}
                                           : plan{source_if(chosen == mesh::victim::peer)};
 }
 
 plan by_generations(const peer_volume& there, const report& said) {
     const volume& target = there.own;
-    const kinship found = mesh::kinship_of(state_of(target), said);
-    if (found == kinship::unrelated && target.has_disk(disk::outdated) && mesh::is_complete(said)) {
-        return {sync_role::none, obstacle::refused, mesh::unrelated_data};
+    const kinship found = kinship_of(state_of(target), said);
+    if (found == kinship::unrelated && target.has_disk(disk::outdated) && is_complete(said)) {
+        return {sync_role::none, obstacle::refused, unrelated_data};
     }
     if (found == kinship::diverged || found == kinship::unrelated) {
         return after_split(there, said);
@@ -209,7 +209,7 @@ std::optional<plan> by_sizes(const peer_volume& there, const report& said) {
 // All but the comparison of two disks.
 std::optional<plan> before_generations(const peer_volume& there, const report& said) {
     if (has_disk(said) && there.is_client) {
-        return plan{sync_role::none, obstacle::refused, mesh::client_has_disk};
+        return plan{sync_role::none, obstacle::refused, client_has_disk};
     }
     if (there.own.attaching != nullptr ||
         (!there.connected() && facts_of(there).state->disk == disk::negotiating)) {
@@ -304,8 +304,8 @@ plan make_plan(const peer_volume& there) {
     }
     // Its disk was away, and ours has had all writes meanwhile.
     if (there.connected() && facts_of(there).state->disk == disk::negotiating) {
-        const bool is_stranger = mesh::kinship_of(state_of(there.own), said) == kinship::unrelated;
-        return is_stranger ? plan{sync_role::none, obstacle::refused, mesh::unrelated_data}
+        const bool is_stranger = kinship_of(state_of(there.own), said) == kinship::unrelated;
+        return is_stranger ? plan{sync_role::none, obstacle::refused, unrelated_data}
                            : unless_held_here(there, {sync_role::source});
     }
     const plan made = by_generations(there, said);
@@ -331,7 +331,7 @@ plan read_plan(const peer_volume& there) {
 }
 
 bool bitmaps_suffice(const peer_volume& there, const report& said) {
-    const mesh::volume_state& own = state_of(there.own);
+    const volume_state& own = state_of(there.own);
     const std::uint64_t base = own.bases.at(there.peer.node_ids->peer);
     const std::uint64_t its_base = said.bases.at(*there.peer.all.node_id);
     // It shows the generation of its other source.
@@ -339,7 +339,7 @@ bool bitmaps_suffice(const peer_volume& there, const report& said) {
         return its_base == base || its_base == own.lineage[0] ||
                (base != said.lineage[0] && state::is_in(said.lineage, base));
     }
-    const bool has_own_changes = mesh::kinship_of(own, said) > kinship::newer;
+    const bool has_own_changes = kinship_of(own, said) > kinship::newer;
     // Its first sync was interrupted. All was marked for that, here and there.
     if (base == state::uuid_just_created && is_lockstep(there) &&
         disk_of(said) == disk::inconsistent) {
@@ -350,4 +350,4 @@ bool bitmaps_suffice(const peer_volume& there, const report& said) {
             state::remembers({own.lineage, own.bases}, its_base));
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

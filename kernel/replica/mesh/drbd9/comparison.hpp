@@ -6,7 +6,7 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 // From its SIZES, UUIDS110 and STATE.
 report report_of(const peer_volume& there);
@@ -24,4 +24,4 @@ bool bitmaps_suffice(const peer_volume& there, const report& said);
 // That of the disk with data; between two without the smaller one.
 std::uint64_t common_size(const volume& target, const report& said);
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -13,7 +13,7 @@
 
 namespace lockstep::replica {}
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 using wire::node_mask;
 
@@ -104,4 +104,4 @@ struct resource_facts {
     bool is_dispensable = false; // all nodes were Lockstep's and at rest, and no Primary came since
 };
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -14,7 +14,7 @@
 #include "kernel/replica/mesh/drbd9/telling.hpp"
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
 
@@ -41,7 +41,7 @@ void skip_first_sync(peer_volume& there) {
     }
 
     const auto bases = state_of(target).bases;
-    mesh::accept_skipped_sync(there);
+    accept_skipped_sync(there);
     state_of(target).bases = bases;
     state_of(target).position = state::position_origin;
     if (is_good(target)) {
@@ -104,7 +104,7 @@ void take_state(peer_volume& there, const state::volume_state& said, disk before
     state::peer_part next = there.state;
     next.peer_disk = disk_of(*state_of(there).received);
     next.sync_paused_peer = said.sync_paused_user || said.sync_paused_after;
-    mesh::set_state(there, next);
+    set_state(there, next);
     if (!is_good(*state_of(there).received)) {
         facts_of(there).is_even = false;
         facts_of(there.peer).dagtag.reset();
@@ -247,4 +247,4 @@ void take_for_equal(peer_volume& there) {
     update_report(there);
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

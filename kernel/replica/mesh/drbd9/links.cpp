@@ -8,7 +8,7 @@
 #include "kernel/replica/mesh/drbd9/resyncs.hpp"
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
 
@@ -43,8 +43,8 @@ void note_left_outdated(peer_volume& there) {
         return;
     }
     state_of(there.own).left_outdated.set(state_of(there.own).left_outdated | bit_of(there));
-    if (mesh::service_of(there.own) == mesh::service::runs) {
-        node_of(there).fencing.spare(there, *mesh::led_volume(there.own));
+    if (service_of(there.own) == mesh::service::runs) {
+        node_of(there).fencing.spare(there, *led_volume(there.own));
     }
 }
 
@@ -56,8 +56,8 @@ void propose_parting(peer& other) {
     machinery& all = other.all;
     auto wanted = change_to(connection::disconnecting);
     const bool outdates_peer =
-        is_primary(all) && mesh::disconnect_outdates(other) && !other.any_volume(has_lost_disk);
-    const bool outdates_self = leader_of(all) == &other && mesh::leaves_outdated(all);
+        is_primary(all) && disconnect_outdates(other) && !other.any_volume(has_lost_disk);
+    const bool outdates_self = leader_of(all) == &other && leaves_outdated(all);
     if (outdates_peer) {
         wanted = wanted.with_peer(disk::outdated);
     } else if (outdates_self) {
@@ -67,9 +67,8 @@ void propose_parting(peer& other) {
     // The Primary may lose its disk meanwhile, and tells of its next generation before it tells of
     // that.
     made.judge = [&other, outdates = outdates_peer || outdates_self](const transaction&) {
-        return !outdates || (mesh::disconnect_outdates(other) && is_stored(other.all))
-                   ? vote::yes
-                   : vote::retry;
+        return !outdates || (disconnect_outdates(other) && is_stored(other.all)) ? vote::yes
+                                                                                 : vote::retry;
     };
     made.ended = [&other, outdates_peer, outdates_self](vote result) {
         if (result == vote::retry) {
@@ -94,12 +93,12 @@ void connect_anew(peer& other, std::string_view why) {
     if (other.link.up) {
         other.log(log_level::info, fmt::format("reconnecting: {}", why));
         state_of(other).reconnect.expected_until = other.all.now() + time_to_return;
-        mesh::drop_link(other, connection::unconnected, {});
+        drop_link(other, connection::unconnected, {});
     }
 }
 
 void put_off(peer& other, std::string_view why) {
-    mesh::reconnect_state& retries = state_of(other).reconnect;
+    reconnect_state& retries = state_of(other).reconnect;
     if (std::exchange(retries.why, why) != why) {
         other.log(log_level::notice, fmt::format("not connecting yet: {}", why));
     }
@@ -126,7 +125,7 @@ void watch(peer_volume& there) {
 }
 
 void consider_parting(peer& other, transaction& open) {
-    mesh::accept_disconnect(other);
+    accept_disconnect(other);
     const state::volume_state named = state::apply({}, change_in(open.request));
     const bool is_relied_on =
         named.peer_disk == disk::outdated && other.handshake.peer_is_lockstep();
@@ -147,7 +146,7 @@ void consider_parting(peer& other, transaction& open) {
             } else if (named.peer_disk == disk::outdated && !is_primary(other.all)) {
                 outdate_disks(other.all);
             }
-            mesh::drop_link(other, connection::tear_down, {});
+            drop_link(other, connection::tear_down, {});
         } else if (!state_of(other).stands_alone) {
             state_of(other).disconnects_at = never;
         }
@@ -157,7 +156,7 @@ void consider_parting(peer& other, transaction& open) {
 void drive_link(peer& other) {
     machinery& all = other.all;
     if (has_come(all, state_of(other).disconnects_at)) {
-        mesh::drop_link(other, connection::tear_down, {});
+        drop_link(other, connection::tear_down, {});
     } else if (state_of(other).reconnect.is_put_off &&
                has_come(all, state_of(other).reconnect.not_before)) {
         state_of(other).reconnect.is_put_off = false;
@@ -168,4 +167,4 @@ void drive_link(peer& other) {
     }
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -6,7 +6,7 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 void connect_anew(peer& other, std::string_view why);
 // The next attempt waits, longer each time.
@@ -18,4 +18,4 @@ void watch(peer_volume& there);
 void consider_parting(peer& other, transaction& open);
 void drive_link(peer& other);
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -15,7 +15,7 @@
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
 #include "kernel/state/presentation.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
 
@@ -77,8 +77,7 @@ bool is_worth_presenting(const peer& other) {
 
 void speak(peer& other) {
     const bool is_first = speaks_first(other);
-    if ((!is_first && !has_heard_all(other)) || !is_stored(other.all) ||
-        !mesh::can_send(other.all)) {
+    if ((!is_first && !has_heard_all(other)) || !is_stored(other.all) || !can_send(other.all)) {
         return;
     }
     facts_of(other).has_spoken = true;
@@ -145,7 +144,7 @@ void establish(peer_volume& there) {
     next.connection = connection::connected;
     next.peer_disk = disk_of(said);
     next.sync_paused_peer = known.state->sync_paused_user || known.state->sync_paused_after;
-    mesh::set_state(there, next);
+    set_state(there, next);
     known.is_even = known.plan.sync == sync_role::none && is_good(there.own) && is_good(said) &&
                     !known.has_missed_write;
     there.has_differences &= !known.is_even; // DRBD 9 forgets them, too
@@ -185,10 +184,10 @@ void learn_from_plan(peer_volume& there) {
     if (const std::uint64_t size = common_size(target, said);
         has_disk(said) && size != 0 && size <= state_of(target).capacity_sectors &&
         !is_syncing(target)) {
-        mesh::has_size(target, size);
+        has_size(target, size);
     }
     if (known.plan.sync == sync_role::target && is_syncing(target) && !is_target(target)) {
-        mesh::reconnect_state& retries = state_of(there.peer).reconnect;
+        reconnect_state& retries = state_of(there.peer).reconnect;
         retries.awaits_resync_until = all.now() + retries.pause + time_to_try_again;
     }
     const std::uint64_t own = state_of(target).lineage[0];
@@ -201,7 +200,7 @@ void learn_from_plan(peer_volume& there) {
     } else if (is_primary(all) && (!state_of(target).has_quorum ||
                                    node_of(all).fencing.was_refused_for(bit_of(there)) ||
                                    all.resource_options.quorum == options::node_count::off)) {
-        mesh::supersede(all);
+        supersede(all);
     }
 }
 
@@ -212,9 +211,9 @@ void stand_alone(peer& other) {
         held = most_held(other);
     }
     if (held != nullptr && facts_of(*held).plan.held == obstacle::split_brain) {
-        mesh::refuse_split_brain(*held);
+        refuse_split_brain(*held);
     } else {
-        mesh::begin_disconnect(
+        begin_disconnect(
             other,
             held != nullptr
                 ? facts_of(*held).plan.why
@@ -277,7 +276,7 @@ void drive_meeting(peer& other) {
                 "the peer did not report all volumes. Configure the same volumes on both nodes");
         }
         ended(other, vote::retry);
-        mesh::drop_link(other, connection::unconnected, {});
+        drop_link(other, connection::unconnected, {});
     } else if (known.stage == stage::greeted && is_initiator(other) && is_stored(all) &&
                may_propose(all)) {
         transaction made;
@@ -298,4 +297,4 @@ void disconnect_received(peer& from) {
     }
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

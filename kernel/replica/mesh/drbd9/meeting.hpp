@@ -5,7 +5,7 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 // The peer has proven who it is.
 void greet(peer& other);
@@ -13,4 +13,4 @@ void consider_connection(peer& other, transaction& open);
 void drive_meeting(peer& other);
 void disconnect_received(peer& from);
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -12,7 +12,7 @@
 #include "kernel/replica/mesh/drbd9/secondary.hpp"
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
 
@@ -62,7 +62,7 @@ verdict judge_candidacy(machinery& all) {
 instant patience_for(machinery& all, verdict obstacle) {
 
     const bool may_pass =
-        obstacle == verdict::in_transient_state || mesh::expects_peer(all) ||
+        obstacle == verdict::in_transient_state || expects_peer(all) ||
         (obstacle == verdict::no_quorum &&
          (facts_of(all).lost_primary || role_of(all).candidacy()->has_lost_peer)) ||
         (obstacle == verdict::no_up_to_date_disk && any_volume(all, has_good_neighbour));
@@ -74,7 +74,7 @@ void force_disks(machinery& all) {
     for (auto& [number, each] : all.volumes) {
         if (each->has_disk() && !is_good(*each) && !has_good_neighbour(*each)) {
             all.log(log_level::warning, *each, "Forced to consider local data as UpToDate!");
-            mesh::declare_up_to_date(*each);
+            declare_up_to_date(*each);
             each_neighbour(*each, [](peer_volume& there, const report& said) {
                 if (has_disk(said)) {
                     connect_anew(there.peer, "the local disk was forced to UpToDate");
@@ -108,8 +108,7 @@ void propose_promotion(machinery& all) {
             node_of(all).lease.wait_out_absent_nodes();
         }
         if (result != vote::retry && role_of(all).candidacy() != nullptr) {
-            mesh::end_candidacy(all,
-                                result == vote::yes ? verdict::success : verdict::refused_by_peer);
+            end_candidacy(all, result == vote::yes ? verdict::success : verdict::refused_by_peer);
         }
     };
     propose(all, nullptr, change_to(role::primary), std::move(made));
@@ -137,7 +136,7 @@ wire::roster next_roster(volume& target) {
 
 // A generation that only this node knows would be a split brain.
 void owe_generation(volume& target) {
-    mesh::led_volume(target)->set.owe_generations(1);
+    led_volume(target)->set.owe_generations(1);
     each_neighbour(target, [](peer_volume& there, const report&) {
         facts_of(there.own).unanswered |= bit_of(there);
         there.peer.keepalive.ping([&other = there.peer, number = there.number](bool) {
@@ -149,14 +148,14 @@ void owe_generation(volume& target) {
     });
 }
 
-void take_roster(volume& target, mesh::leader_volume& led, const wire::roster& next) {
+void take_roster(volume& target, leader_volume& led, const wire::roster& next) {
     machinery& all = *target.owner;
     const wire::roster before = led.set.announced();
     const node_mask lost = before.id == 0 && target.has_disk()
-                               ? mesh::nodes_with_bitmaps(target) & ~next.in_step
+                               ? nodes_with_bitmaps(target) & ~next.in_step
                                : (before.recipients & ~next.recipients) | led.set.dropped();
     led.set.replace(next, all.now());
-    mesh::log_replica_set(target, next);
+    log_replica_set(target, next);
     state_of(target).left_outdated.set(state_of(target).left_outdated & ~next.recipients);
     for (peer* each : all.peers) {
         // Also a survivor that has had no write has to know where it stands.
@@ -172,7 +171,7 @@ void take_roster(volume& target, mesh::leader_volume& led, const wire::roster& n
     }
 }
 
-void make_generation(volume& target, mesh::replica_set& set) {
+void make_generation(volume& target, replica_set& set) {
     machinery& all = *target.owner;
     const state::lineage next =
         state::continued(set.announced().lineage, all.world.random_number());
@@ -200,31 +199,30 @@ void drive_candidacy(machinery& all) {
     }
     const bool force = role_of(all).candidacy()->is_forced;
     verdict found = judge_candidacy(all);
-    if (found == verdict::no_up_to_date_disk && force && !mesh::expects_peer(all)) {
+    if (found == verdict::no_up_to_date_disk && force && !expects_peer(all)) {
         force_disks(all);
     }
     if (found == verdict::success && !force) {
         const std::optional<verdict> answer =
-            mesh::expects_peer(all)
-                ? verdict::success
-                : node_of(all).fencing.fence_for_promotion(*role_of(all).candidacy());
+            expects_peer(all) ? verdict::success
+                              : node_of(all).fencing.fence_for_promotion(*role_of(all).candidacy());
         if (!answer) {
             return;
         }
         found = *answer;
     }
-    if (found == verdict::success && !mesh::expects_peer(all) && may_propose(all)) {
+    if (found == verdict::success && !expects_peer(all) && may_propose(all)) {
         propose_promotion(all);
     }
     found = found == verdict::success ? verdict::in_transient_state : found;
     if (!schedule_of(all).is_due() &&
         has_come(all, role_of(all).candidacy()->since + patience_for(all, found))) {
-        mesh::end_candidacy(all, found);
+        end_candidacy(all, found);
     }
 }
 
 static bool is_acknowledged(const volume& target) {
-    const mesh::replica_set& set = led_set(target);
+    const replica_set& set = led_set(target);
     // Through a node without a disk the lost one has to learn that it is Outdated.
     const bool awaits_round = set.announced().witnesses != 0 && facts_of(*target.owner).owes_round;
     return set.announced().in_step != 0 && set.dropped() == 0 &&
@@ -239,16 +237,16 @@ bool is_confirmed(const volume& target) {
 
 void lead(volume& target) {
     machinery& all = *target.owner;
-    mesh::leader_volume* const led = mesh::led_volume(target);
+    leader_volume* const led = led_volume(target);
     if (led == nullptr) {
         return;
     }
-    mesh::replica_set& set = led->set;
+    replica_set& set = led->set;
     if (const wire::roster next = next_roster(target);
         next != set.announced() || set.dropped() != 0) {
         take_roster(target, *led, next);
     } else if (!schedule_of(all).is_due() && is_acknowledged(target) &&
-               state_of(target).has_quorum && mesh::members_have_quorum(target) &&
+               state_of(target).has_quorum && members_have_quorum(target) &&
                !node_of(target).fencing.holds_up(target)) {
         if (set.generations_owed() > 0) {
             make_generation(target, set);
@@ -261,11 +259,10 @@ void lead(volume& target) {
         const options::net_options& net = there.peer.net;
         if (lacks_generation(there, said) && net.ko_count != 0 &&
             has_come(all, set.asked_at() + deciseconds(net.timeout_ds) * net.ko_count)) {
-            mesh::drop_link(
-                there.peer, connection::timeout,
-                "the peer did not confirm the new generation within timeout x ko-count");
+            drop_link(there.peer, connection::timeout,
+                      "the peer did not confirm the new generation within timeout x ko-count");
         }
     });
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -5,11 +5,11 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 void drive_candidacy(machinery& all);
 void lead(volume& target);
 // All members have the generation; but for targets that run DRBD 9, which take it at the end.
 bool is_confirmed(const volume& target);
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -9,7 +9,7 @@
 #include "kernel/replica/mesh/drbd9/secondary.hpp"
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
 
@@ -30,8 +30,8 @@ void when_committed(peer_volume& there, transaction& open, Then then) {
 void begin_verify(peer_volume& there, connection own) {
     // The peer must hear of the end, even if no STATE has told of the start.
     facts_of(there).told_state.reset();
-    mesh::may_verify(there).ok ? mesh::set_replication(there, own)
-                               : connect_anew(there.peer, "the verify is not possible any more");
+    may_verify(there).ok ? set_replication(there, own)
+                         : connect_anew(there.peer, "the verify is not possible any more");
 }
 
 // A link that is lost while its disk is Negotiating would end that with all of its peers.
@@ -52,7 +52,7 @@ void consider_for_volume(peer_volume& there, transaction& open, const state::vol
         }
         return;
     case connection::verify_s:
-        answer(open, mesh::may_verify(there).ok ? vote::yes : vote::no);
+        answer(open, may_verify(there).ok ? vote::yes : vote::no);
         when_committed(there, open,
                        [](peer_volume& found) { begin_verify(found, connection::verify_t); });
         return;
@@ -71,7 +71,7 @@ void consider_for_volume(peer_volume& there, transaction& open, const state::vol
         return;
     case connection::wf_report_params: // the volume is removed
         when_committed(there, open, [](peer_volume& found) {
-            mesh::forget_reports(found, connection::wf_report_params);
+            forget_reports(found, connection::wf_report_params);
         });
         return;
     default:
@@ -127,4 +127,4 @@ bool drbd9_protocol::begin_verify(peer_volume& there, const on_outcome& done) {
     return true;
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -17,7 +17,7 @@
 #include "kernel/replica/mesh/drbd9/telling.hpp"
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
 
@@ -61,9 +61,9 @@ void judge_need(machinery& all) {
 void look_at(volume& target) {
     judge_standing(target);
     if (!is_syncing(target)) {
-        mesh::follow_size(target);
+        follow_size(target);
     }
-    mesh::store_state(target);
+    store_state(target);
     each_neighbour(target, [](peer_volume& there, const report&) { drive_resync(there); });
     lead(target);
     each_neighbour(target, [](peer_volume& there, const report&) {
@@ -74,7 +74,7 @@ void look_at(volume& target) {
             watch(there);
         }
     });
-    mesh::judge_quorum(target);
+    judge_quorum(target);
 }
 
 } // namespace
@@ -107,16 +107,16 @@ void drbd9_protocol::act() {
         when_settled(drive_meeting, *each);
     }
     when_settled(drive_candidacy, resource_);
-    when_settled(&mesh::pending_commands::drive, self.pending);
-    when_settled(mesh::decide_service, resource_);
+    when_settled(&pending_commands::drive, self.pending);
+    when_settled(decide_service, resource_);
 }
 
 // --- commands ---
 
-outcome drbd9_protocol::permits(mesh::operation wanted) const {
+outcome drbd9_protocol::permits(operation wanted) const {
     constexpr int code_not_connected = 151;
     switch (wanted) {
-        using enum mesh::operation;
+        using enum operation;
     case attach_at_primary:
         return not_with_drbd_9("an attach at the Primary", "demote it first");
     case diskless_primary:
@@ -139,7 +139,7 @@ outcome drbd9_protocol::permits(mesh::operation wanted) const {
     case retry_connect:
         break;
     }
-    return refused(mesh::code_invalid, {}, {});
+    return refused(code_invalid, {}, {});
 }
 
 outcome drbd9_protocol::check_options(const options::net_options& net) const {
@@ -160,13 +160,13 @@ void drbd9_protocol::invalidate_from(peer_volume&, bool, const on_outcome& done)
 
 void drbd9_protocol::invalidate_remote(peer_volume& peer_device, bool reset_bitmap,
                                        const on_outcome& done) {
-    const outcome judged = mesh::can_ask_to_invalidate(peer_device, reset_bitmap);
+    const outcome judged = can_ask_to_invalidate(peer_device, reset_bitmap);
     LOCKSTEP_CHECK(!judged.ok); // these connections have no mesh version
     done(judged);
 }
 
 void drbd9_protocol::resize(volume&, const resize_arguments&, on_outcome done) {
-    done(permits(mesh::operation::resize));
+    done(permits(operation::resize));
 }
 
 void drbd9_protocol::skip_initial_sync(peer_volume& peer_device) {
@@ -186,7 +186,7 @@ void drbd9_protocol::volume_removed(volume& device) {
 void drbd9_protocol::start_handshake(peer& remote) {
     handshake& shake = remote.handshake;
     if (remote.is_numbered() && shake.is_tentative()) {
-        remote.disconnect_at_once(permits(mesh::operation::tentative_connect).text);
+        remote.disconnect_at_once(permits(operation::tentative_connect).text);
     } else if (remote.is_numbered() &&
                (!shake.peer_is_lockstep() || (shake.peer_rules() & rule_is_mixed) != 0)) {
         shake.enter(handshake_phase::parameters);
@@ -209,9 +209,8 @@ bool drbd9_protocol::connection_ends(peer& remote, connection why) {
         })) {
         state_of(remote).reconnect.expected_until = resource_.now() + seconds(3);
     }
-    facts.owes_round |=
-        remote.is_connected() && (is_primary(remote) || mesh::is_our_leader(remote));
-    if (mesh::is_our_leader(remote)) {
+    facts.owes_round |= remote.is_connected() && (is_primary(remote) || is_our_leader(remote));
+    if (is_our_leader(remote)) {
         lose_leader(resource_);
     }
     if (mesh::candidacy* const attempt = role_of(remote).candidacy()) {
@@ -230,7 +229,7 @@ bool drbd9_protocol::step_down(const on_outcome& done) {
     if (node_of(resource_).fencing.is_unfencing()) {
         return false;
     }
-    mesh::become_secondary(resource_);
+    become_secondary(resource_);
     for (auto& [number, each] : resource_.volumes) {
         state_of(*each).left_outdated.set(0);
     }
@@ -242,7 +241,7 @@ bool drbd9_protocol::step_down(const on_outcome& done) {
         if (facts.owes_round && !has_come(resource_, end)) {
             return false;
         }
-        mesh::finish_when_stored(resource_, done);
+        finish_when_stored(resource_, done);
         return true;
     });
     return true;
@@ -251,13 +250,13 @@ bool drbd9_protocol::step_down(const on_outcome& done) {
 // The peers are then free to follow another Primary.
 void drbd9_protocol::superseded() {
     for (auto& [number, each] : resource_.volumes) {
-        mesh::leave_replica_set(*each);
+        leave_replica_set(*each);
     }
     const bool returns = resource_.resource_options.on_suspended_primary_outdated ==
                          options::on_outdated_primary::force_secondary;
     for (peer* each : resource_.peers) {
         returns ? connect_anew(*each, "this Primary has older data")
-                : mesh::stand_alone(*each, mesh::primary_is_superseded, parting::superseded);
+                : mesh::stand_alone(*each, primary_is_superseded, parting::superseded);
     }
 }
 
@@ -299,7 +298,7 @@ void drbd9_protocol::marks_cleared(peer_volume& peer_device, std::uint64_t secto
 void drbd9_protocol::write_received(peer_request& write) {
     const volume& device = write.target->own;
     // DRBD 9 may send no PEER_ACK before this node has read on.
-    if (mesh::open_write_list& open = node_of(device).open_writes; open.is_full()) {
+    if (open_write_list& open = node_of(device).open_writes; open.is_full()) {
         open.give_up_oldest();
         note_unlisted_writes(write.target->peer);
     }
@@ -308,7 +307,7 @@ void drbd9_protocol::write_received(peer_request& write) {
     }
 }
 
-void drbd9_protocol::peer_ack_received(const mesh::open_write& write, peer_volume& peer_device,
+void drbd9_protocol::peer_ack_received(const open_write& write, peer_volume& peer_device,
                                        bool has_write) {
     if (!has_write) {
         node_of(resource_).open_writes.mark_as_missed(write, peer_device);
@@ -322,4 +321,4 @@ void drbd9_protocol::peer_missed_open_write(peer_volume& peer_device) {
     schedule_of(resource_).changed_if(std::exchange(peer_volumes[peer_device].is_even, false));
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

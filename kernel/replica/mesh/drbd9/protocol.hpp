@@ -16,7 +16,7 @@
 #include "kernel/replica/mesh/common/predicates.hpp"
 #include "kernel/replica/mesh/drbd9/facts.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 class drbd9_protocol final : public mesh::protocol {
 public:
@@ -26,7 +26,7 @@ public:
     void act() override;
     const char* broken_invariant() const override { return nullptr; }
 
-    outcome permits(mesh::operation wanted) const override;
+    outcome permits(operation wanted) const override;
     outcome check_options(const options::net_options& net) const override;
     outcome check_options(const options::disk_options& disk) const override;
     void invalidate_from(peer_volume& source, bool reset_bitmap, const on_outcome& done) override;
@@ -53,12 +53,12 @@ public:
     wire::voter_sets voters_in_force(const volume&) const override { return {}; }
     // A tie-breaker may not know the newest generation, so it only keeps a quorum that exists.
     bool tie_breakers_count(const volume& device) const override {
-        return mesh::state_of(device).has_quorum;
+        return state_of(device).has_quorum;
     }
     // DRBD 9 does not report its replica set.
-    bool may_be_member(const mesh::report&) const override { return true; }
+    bool may_be_member(const report&) const override { return true; }
 
-    mesh::report own_report(const volume& device) const override;
+    report own_report(const volume& device) const override;
     void amend_records(format::superblock_v09& records) const override;
     // The nodes reconnect, and compare the disks then.
     state::disk state_at_attach(const volume&, state::disk stored) const override { return stored; }
@@ -67,7 +67,7 @@ public:
         return peer_volumes[peer_device].is_even;
     }
     bool can_compare(const peer_volume& peer_device) const override {
-        return is_equal(peer_device) && !mesh::is_written_by_third(peer_device);
+        return is_equal(peer_device) && !is_written_by_third(peer_device);
     }
     state::peer_part shown_state(const peer_volume&, state::peer_part actual) const override {
         return actual;
@@ -83,7 +83,7 @@ public:
     void marks_cleared(peer_volume& peer_device, std::uint64_t sector) override;
     void send_in_sync_notice(volume&) override {}
     void write_received(peer_request& write) override;
-    void peer_ack_received(const mesh::open_write& write, peer_volume& peer_device,
+    void peer_ack_received(const open_write& write, peer_volume& peer_device,
                            bool has_write) override;
     void peer_missed_open_write(peer_volume& peer_device) override;
 
@@ -96,4 +96,4 @@ private:
     machinery& resource_;
 };
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -12,12 +12,9 @@
 #include "kernel/replica/mesh/drbd9/secondary.hpp"
 #include "kernel/replica/mesh/drbd9/telling.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
-
-using mesh::resuming;
-using mesh::step;
 
 constexpr std::string_view primary_takes_over =
     "a third node is Primary, and takes over the resync";
@@ -47,14 +44,14 @@ void end_resync(peer_volume& there, bool is_even) {
     there.has_differences = false;
     facts_of(there).run.reset();
     facts_of(there).is_even = is_even;
-    mesh::end_run(there);
+    end_run(there);
     hasten_attempts(there.peer.all);
 }
 
 void prepare_target(peer_volume& there) {
     volume& target = there.own;
     if (state_of(there).step == step::allowed) {
-        mesh::set_disk(target, disk::inconsistent);
+        set_disk(target, disk::inconsistent);
         take_block_of_data(target, state_of(there).received->block_bytes);
         state_of(there).step = step::invalidated;
         look_again(*target.owner);
@@ -69,9 +66,9 @@ void finish_target(peer_volume& there) {
     volume& target = there.own;
     state_of(target).position =
         has_kept_cache(there) ? state::position_origin : state::position_in_motion;
-    mesh::set_disk(target, disk::up_to_date);
+    set_disk(target, disk::up_to_date);
     end_resync(there, true);
-    mesh::call_after_resync(there);
+    call_after_resync(there);
 }
 
 void drive_target(peer_volume& there) {
@@ -81,7 +78,7 @@ void drive_target(peer_volume& there) {
     } else if (now == connection::wf_sync_uuid) {
         if (state_of(there).step != step::busy && facts_of(there).run->has_begun_there) {
             note_unlisted_writes(there.peer);
-            mesh::start_fetching(there);
+            start_fetching(there);
         }
     } else if (state_of(there.own).lineage[0] != state_of(there).received->lineage[0]) {
         adopt_generation(there);
@@ -153,7 +150,7 @@ void count_from_peer(peer_volume& there, const report& said) {
         says(there, uuid_flag::sync_target) ? state::uuid_just_created : said.lineage[0];
     there.own.disk->store_bitmap(resuming(there, [base](peer_volume& found, bool) {
         state_of(found.own).bases.at(found.peer.node_ids->peer) = base;
-        mesh::ask_handler(found, "before-resync-source", step::allowed);
+        ask_handler(found, "before-resync-source", step::allowed);
     }));
 }
 
@@ -162,13 +159,13 @@ void enter_run(peer_volume& there, sync_role own) {
     facts_of(there).is_even = false;
     facts_of(there).run = {target.owner->now()};
     if (own == sync_role::source) {
-        mesh::set_disk(target, disk::up_to_date);
+        set_disk(target, disk::up_to_date);
         node_of(there).open_writes.mark_for(there);
-        mesh::set_replication(there, connection::wf_bitmap_s);
+        set_replication(there, connection::wf_bitmap_s);
     } else {
         facts_of(*target.owner).lost_primary.reset();
         outdate(target);
-        mesh::set_replication(there, connection::wf_bitmap_t);
+        set_replication(there, connection::wf_bitmap_t);
         there.peer.link.pause_data(there.number);
     }
 }
@@ -182,9 +179,8 @@ bool is_syncing(const volume& target) {
 
 void begin_resync(peer_volume& there, sync_role own) {
     enter_run(there, own);
-    mesh::ask_handler(there,
-                      own == sync_role::source ? "before-resync-source" : "before-resync-target",
-                      step::allowed);
+    ask_handler(there, own == sync_role::source ? "before-resync-source" : "before-resync-target",
+                step::allowed);
 }
 
 void begin_planned_resync(peer_volume& there) {
@@ -199,10 +195,10 @@ void begin_planned_resync(peer_volume& there) {
     const report said = report_of(there);
     // Only the node that has made the plan sees that.
     const bool loses_data =
-        own == sync_role::target ? target.has_disk(disk::outdated) : mesh::is_complete(said);
-    if (loses_data && mesh::kinship_of(state_of(target), said) == kinship::diverged) {
-        mesh::note_split_brain_solved(there, own == sync_role::target ? mesh::victim::self
-                                                                      : mesh::victim::peer);
+        own == sync_role::target ? target.has_disk(disk::outdated) : is_complete(said);
+    if (loses_data && kinship_of(state_of(target), said) == kinship::diverged) {
+        note_split_brain_solved(there,
+                                own == sync_role::target ? mesh::victim::self : mesh::victim::peer);
     }
     if (own == sync_role::source && !bitmaps_suffice(there, said)) {
         target.owner->log(log_level::notice, there, "Writing the whole bitmap, full sync required");
@@ -285,4 +281,4 @@ void marks_cleared(peer_volume& there, std::uint64_t sector) {
     });
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

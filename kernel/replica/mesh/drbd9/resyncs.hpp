@@ -11,7 +11,7 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 bool is_syncing(const volume& target);
 void begin_planned_resync(peer_volume& there);
@@ -25,4 +25,4 @@ void peers_in_sync_received(peer_volume& from, const wire::peers_in_sync& said);
 // Of a source. The target tells of no area whose last marks were cleared by a write.
 void marks_cleared(peer_volume& there, std::uint64_t sector);
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

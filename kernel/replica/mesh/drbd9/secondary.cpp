@@ -9,14 +9,14 @@
 #include "kernel/replica/mesh/drbd9/resyncs.hpp"
 #include "kernel/replica/mesh/drbd9/telling.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
 
 void update_roster(volume& target) {
     wire::roster& roster = state_of(target).membership;
     const peer* const leader = leader_of(*target.owner);
-    const bool followed = mesh::is_member(target);
+    const bool followed = is_member(target);
     roster = {};
     if (leader != nullptr && target.has_disk()) {
         roster.id = 1;
@@ -27,7 +27,7 @@ void update_roster(volume& target) {
             roster.in_step |= is_good(said) ? bit_of(there) : 0;
         });
     }
-    if (followed != mesh::is_member(target)) {
+    if (followed != is_member(target)) {
         state_of(target).stored.invalidate();
     }
 }
@@ -64,7 +64,7 @@ bool has_older_data(const peer_volume& there) {
 
     return (there.own.has_disk() || may_be_stored) && state_of(there).received &&
            is_good(*state_of(there).received) &&
-           mesh::kinship_of(state_of(there.own), *state_of(there).received) == kinship::newer;
+           kinship_of(state_of(there.own), *state_of(there).received) == kinship::newer;
 }
 
 // The first write may come before the COMMIT, so we follow from our YES on.
@@ -116,7 +116,7 @@ void set_peer_role(peer& other, role next) {
     other.each_volume([next](peer_volume& each) {
         state::peer_part now = each.state;
         now.peer_role = next;
-        mesh::set_state(each, now);
+        set_state(each, now);
     });
     if (next == role::primary) {
         set_leader(all, &other);
@@ -180,7 +180,7 @@ void judge_standing(volume& target) {
         bool& is_even = facts_of(there).is_even;
         is_even &= is_good(target) && is_good(said) && (is_same || !is_alone);
         is_behind |= has_disk(said) && !facts_of(there).run &&
-                     mesh::kinship_of(said, state_of(target)) == kinship::newer;
+                     kinship_of(said, state_of(target)) == kinship::newer;
         if (is_even) {
             node_of(there).open_writes.clear_marks(there);
         }
@@ -194,10 +194,9 @@ void judge_standing(volume& target) {
         }
     });
     if (is_good(target) && is_alone && is_behind) {
-        mesh::set_disk(target, disk::outdated);
+        set_disk(target, disk::outdated);
     } else if (is_good(target)) {
-        mesh::set_disk(target,
-                       is_alone && is_in_doubt(target) ? disk::consistent : disk::up_to_date);
+        set_disk(target, is_alone && is_in_doubt(target) ? disk::consistent : disk::up_to_date);
     }
     if (is_good(target) && !is_alone) {
         state_of(target).position =
@@ -214,7 +213,7 @@ void judge_standing(volume& target) {
 
 void read_on_when_stored(peer_volume& there) {
     if (there.own.has_disk()) {
-        mesh::update_records(there.own);
+        update_records(there.own);
         there.peer.handshake.read_on_when_stored(there);
     }
 }
@@ -279,4 +278,4 @@ void reconcile(peer& other) {
     }
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

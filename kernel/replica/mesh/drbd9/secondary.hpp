@@ -5,7 +5,7 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 void set_peer_role(peer& other, role next);
 void consider_promotion(machinery& all, transaction& open);
@@ -22,4 +22,4 @@ void note_left_out(peer_volume& leader);
 void read_on_when_stored(peer_volume& there);
 void reconcile(peer& other);
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -6,7 +6,7 @@
 #include "kernel/replica/mesh/drbd9/comparison.hpp"
 #include "kernel/state/presentation.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
 
@@ -162,8 +162,7 @@ void present_plan(peer_volume& there) {
 
 bool tell(peer_volume& there) {
     const volume& target = there.own;
-    if (!there.connected() || !state_of(target).stored.is_current() ||
-        !mesh::can_send(*target.owner)) {
+    if (!there.connected() || !state_of(target).stored.is_current() || !can_send(*target.owner)) {
         return false;
     }
     if (target.has_disk() && facts_of(there).told_size != target.size_sectors) {
@@ -186,4 +185,4 @@ void tell_of_demotion(machinery& all) {
     }
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

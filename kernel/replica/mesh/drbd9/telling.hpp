@@ -3,7 +3,7 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 // As they are, in a handshake.
 void introduce(peer_volume& there);
@@ -13,4 +13,4 @@ void present_plan(peer_volume& there);
 bool tell(peer_volume& there);
 void tell_of_demotion(machinery& all);
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -10,35 +10,14 @@
 #include "kernel/replica/mesh/common/transitions.hpp"
 #include "kernel/replica/mesh/drbd9/protocol.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
-using mesh::any_neighbour;
-using mesh::bit_of;
-using mesh::disk_of;
-using mesh::each_neighbour;
-using mesh::has_disk;
-using mesh::is_blank;
-using mesh::is_primary;
-using mesh::is_stored;
-using mesh::is_superseded;
-using mesh::is_target;
-using mesh::leader_of;
-using mesh::led_set;
-using mesh::node_of;
-using mesh::not_with_drbd_9;
-using mesh::own_bit;
-using mesh::report;
-using mesh::role_of;
-using mesh::schedule_of;
-using mesh::state_of;
-using state::kinship;
 using state::sync_role;
 using wire::command;
-using wire::mask_of;
 namespace uuid_flag = wire::uuid_flag;
 
 inline drbd9_protocol& drbd9_of(const resource_context& all) {
-    return static_cast<drbd9_protocol&>(mesh::protocol_of(all));
+    return static_cast<drbd9_protocol&>(protocol_of(all));
 }
 
 inline resource_facts& facts_of(const machinery& all) {
@@ -107,7 +86,7 @@ inline node_mask primaries_there(const peer_volume& there) {
 }
 
 inline void outdate(volume& target) {
-    mesh::set_disk(target, std::min(target.state.disk, disk::outdated));
+    set_disk(target, std::min(target.state.disk, disk::outdated));
 }
 
 inline void outdate_disks(machinery& all) {
@@ -120,4 +99,4 @@ inline bool has_come(machinery& all, instant when) {
     return schedule_of(all).has_come(when);
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

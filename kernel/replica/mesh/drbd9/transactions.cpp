@@ -3,7 +3,7 @@
 #include <bit>
 #include <utility>
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 namespace {
 
@@ -107,7 +107,7 @@ bool may_propose(machinery& all) {
 
 void propose(machinery& all, const peer* target, const state_change& wanted, transaction made) {
     const state_change asked = state::to_drbd_9(wanted);
-    made.request = {.transaction = static_cast<std::uint32_t>(mesh::random_id(all)),
+    made.request = {.transaction = static_cast<std::uint32_t>(random_id(all)),
                     .flags = wire::twopc_flag::always | wire::twopc_flag::has_reachable,
                     .initiator = *all.node_id,
                     .target = target != nullptr ? static_cast<std::int32_t>(target->node_ids->peer)
@@ -192,4 +192,4 @@ void leave_transaction(peer& lost) {
     }
 }
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9

@@ -4,7 +4,7 @@
 
 #include "kernel/replica/mesh/drbd9/terms.hpp"
 
-namespace lockstep::replica::drbd9 {
+namespace lockstep::replica::mesh::drbd9 {
 
 bool may_propose(machinery& all);
 // `target`: of a change that concerns one connection. `made` brings the volume and the two
@@ -18,4 +18,4 @@ void reply_received(peer& from, command code, const wire::twopc_reply& reply);
 void drive_transaction(machinery& all);
 void leave_transaction(peer& lost);
 
-} // namespace lockstep::replica::drbd9
+} // namespace lockstep::replica::mesh::drbd9
