@@ -10,7 +10,6 @@
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/outcome.hpp"
-#include "kernel/replica/api/peer_id.hpp"
 #include "kernel/replica/api/ports.hpp"
 
 namespace lockstep::replica {

@@ -10,7 +10,6 @@
 #include <string_view>
 #include <vector>
 
-#include "kernel/base/bytes.hpp"
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/io_request.hpp"

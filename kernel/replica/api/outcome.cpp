@@ -2,8 +2,6 @@
 
 #include <utility>
 
-#include "kernel/state/transition.hpp"
-
 namespace lockstep::replica {
 
 outcome refused(int code, std::string text, std::string remedy) {

@@ -9,7 +9,6 @@
 #include "kernel/replica/assembly.hpp"
 #include "kernel/replica/commands/command_target.hpp"
 #include "kernel/replica/commands/option_checks.hpp"
-#include "kernel/replica/core/disk/attach_job.hpp"
 #include "kernel/replica/core/scrub/scrub.hpp"
 #include "kernel/replica/mesh/common/disk_commands.hpp"
 #include "kernel/replica/resource.hpp"

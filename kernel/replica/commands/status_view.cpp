@@ -2,7 +2,6 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/assembly.hpp"
-#include "kernel/replica/machinery/machinery.hpp"
 #include "kernel/replica/machinery/waiting_reasons.hpp"
 #include "kernel/replica/resource.hpp"
 

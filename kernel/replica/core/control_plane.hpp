@@ -20,7 +20,6 @@
 #include "kernel/state/size_agreement.hpp"
 #include "kernel/state/transition.hpp"
 #include "kernel/wire/io_payloads.hpp"
-#include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
 

@@ -10,14 +10,11 @@
 #include <string_view>
 #include <vector>
 
-#include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/memory_pools.hpp"
-#include "kernel/replica/api/outcome.hpp"
 #include "kernel/replica/api/ports.hpp"
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/core/control_plane.hpp"
 #include "kernel/replica/core/peer/peer.hpp"
-#include "kernel/replica/core/volume.hpp"
 
 namespace lockstep::replica {
 

@@ -11,7 +11,6 @@
 
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/io_queue.hpp"
-#include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/containers/interval_set.hpp"
 #include "kernel/replica/core/application/commit_predictor.hpp"
 #include "kernel/replica/core/device_use.hpp"
@@ -20,11 +19,7 @@
 #include "kernel/replica/core/disk/metadata_move.hpp"
 #include "kernel/replica/core/peer/peer_volume.hpp"
 #include "kernel/replica/core/request.hpp"
-#include "kernel/state/attach_state.hpp"
-#include "kernel/state/handshake.hpp"
 #include "kernel/state/types.hpp"
-#include "kernel/wire/bitmap_transfer.hpp"
-#include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
 

@@ -12,20 +12,15 @@
 #include <string>
 #include <vector>
 
-#include "kernel/replica/api/arguments.hpp"
-#include "kernel/replica/api/outcome.hpp"
 #include "kernel/replica/api/ports.hpp"
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/core/application/read_path.hpp"
 #include "kernel/replica/core/application/write_path.hpp"
-#include "kernel/replica/core/control_plane.hpp"
 #include "kernel/replica/core/disk/disks.hpp"
 #include "kernel/replica/core/helpers.hpp"
 #include "kernel/replica/core/integrity/checkpoints.hpp"
-#include "kernel/replica/core/peer/peer.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 #include "kernel/replica/core/scrub/runner.hpp"
-#include "kernel/replica/core/volume.hpp"
 #include "kernel/replica/machinery/access/auto_promote.hpp"
 #include "kernel/replica/machinery/command_rules.hpp"
 #include "kernel/replica/machinery/restart_preparation.hpp"

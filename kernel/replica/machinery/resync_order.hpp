@@ -8,7 +8,6 @@
 #include <cstdint>
 
 #include "kernel/base/error.hpp"
-#include "kernel/options/options.hpp"
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/core/parts.hpp"
 

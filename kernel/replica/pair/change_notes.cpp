@@ -2,7 +2,6 @@
 
 #include "kernel/base/marker.hpp"
 #include "kernel/replica/core/peer/resync.hpp"
-#include "kernel/replica/core/volume.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/state/attach_state.hpp"
 #include "kernel/state/peer_state.hpp"

@@ -9,7 +9,6 @@
 #include "kernel/state/generation.hpp"
 #include "kernel/state/numbered_handshake.hpp"
 #include "kernel/state/types.hpp"
-#include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica::pair {
 

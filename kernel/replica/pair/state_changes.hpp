@@ -6,7 +6,6 @@
 #include <string_view>
 #include <vector>
 
-#include "kernel/replica/api/ports.hpp"
 #include "kernel/replica/api/status.hpp"
 #include "kernel/replica/core/parts.hpp"
 #include "kernel/state/transition.hpp"

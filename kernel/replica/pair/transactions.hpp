@@ -12,7 +12,6 @@
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/core/peer/two_phase_commit.hpp"
 #include "kernel/state/transition.hpp"
-#include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
 

@@ -11,7 +11,6 @@
 #include "kernel/state/handshake.hpp"
 #include "kernel/state/numbered_handshake.hpp"
 #include "kernel/state/peer_state.hpp"
-#include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
 

@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "kernel/format/bitmap.hpp"
-#include "kernel/format/pair_superblock.hpp"
 #include "kernel/replica/core/application/read_path.hpp"
 #include "kernel/replica/core/disk/attach_job.hpp"
 #include "kernel/replica/core/disk/logical_block.hpp"

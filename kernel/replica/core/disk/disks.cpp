@@ -7,8 +7,6 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/core/application/write_path.hpp"
-#include "kernel/replica/core/disk/attach_job.hpp"
-#include "kernel/replica/core/disk/metadata_move.hpp"
 #include "kernel/replica/core/helpers.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 

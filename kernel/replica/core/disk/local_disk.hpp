@@ -22,8 +22,6 @@
 
 #include "kernel/format/geometry.hpp"
 #include "kernel/format/pair_superblock.hpp"
-#include "kernel/replica/api/arguments.hpp"
-#include "kernel/replica/api/outcome.hpp"
 #include "kernel/replica/api/ports.hpp"
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/core/disk/activity_log.hpp"

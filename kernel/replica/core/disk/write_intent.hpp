@@ -18,7 +18,6 @@
 #include <vector>
 
 #include "kernel/replica/api/memory_pools.hpp"
-#include "kernel/replica/api/timers.hpp"
 
 namespace lockstep::replica {
 

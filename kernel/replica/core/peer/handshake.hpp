@@ -16,9 +16,7 @@
 #include <string_view>
 
 #include "kernel/replica/api/timers.hpp"
-#include "kernel/replica/core/parts.hpp"
 #include "kernel/replica/core/peer/offer.hpp"
-#include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
 

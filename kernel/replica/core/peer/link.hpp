@@ -9,7 +9,6 @@
 #include "kernel/replica/api/io_request.hpp"
 #include "kernel/replica/api/ports.hpp"
 #include "kernel/replica/core/peer/packet_queue.hpp"
-#include "kernel/wire/payloads.hpp"
 #include "kernel/wire/stream.hpp"
 
 namespace lockstep::replica {

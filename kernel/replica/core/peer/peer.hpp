@@ -8,7 +8,6 @@
 #include <cstdint>
 #include <optional>
 
-#include "kernel/base/check.hpp"
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/status.hpp"
 #include "kernel/replica/core/peer/bitmap_exchange.hpp"

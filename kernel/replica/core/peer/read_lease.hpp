@@ -32,7 +32,6 @@
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/outcome.hpp"
 #include "kernel/replica/api/ports.hpp"
-#include "kernel/replica/containers/intrusive_list.hpp"
 #include "kernel/replica/core/request.hpp"
 
 namespace lockstep::replica {

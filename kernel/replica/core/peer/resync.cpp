@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/core/resource_context.hpp"
-#include "kernel/state/generation.hpp"
 
 namespace lockstep::replica {
 

@@ -6,7 +6,6 @@
 #include "kernel/replica/core/disk/disks.hpp"
 #include "kernel/replica/core/integrity/digests.hpp"
 #include "kernel/replica/core/peer/resync.hpp"
-#include "kernel/replica/core/resource_context.hpp"
 #include "kernel/replica/core/scrub/disk_access.hpp"
 
 namespace lockstep::replica {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include "kernel/replica/core/request.hpp"
-#include "kernel/state/transition.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {

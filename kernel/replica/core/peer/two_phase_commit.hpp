@@ -11,7 +11,6 @@
 
 #include "kernel/replica/core/parts.hpp"
 #include "kernel/replica/core/peer/vote.hpp"
-#include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
 

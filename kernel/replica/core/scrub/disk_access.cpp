@@ -7,7 +7,6 @@
 
 #include "kernel/replica/core/disk/disks.hpp"
 #include "kernel/replica/core/integrity/digests.hpp"
-#include "kernel/replica/core/scrub/job.hpp"
 #include "kernel/replica/core/scrub/runner.hpp"
 
 namespace lockstep::replica::scrub {

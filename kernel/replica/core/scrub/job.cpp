@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/core/helpers.hpp"
-#include "kernel/replica/core/resource_context.hpp"
 #include "kernel/replica/core/scrub/disk_access.hpp"
 #include "kernel/replica/core/scrub/runner.hpp"
 

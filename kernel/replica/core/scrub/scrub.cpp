@@ -2,7 +2,6 @@
 
 #include <bit>
 
-#include "kernel/replica/core/resource_context.hpp"
 #include "kernel/replica/core/scrub/disk_access.hpp"
 #include "kernel/replica/core/scrub/runner.hpp"
 

@@ -7,7 +7,6 @@
 
 #include "kernel/replica/core/helpers.hpp"
 #include "kernel/replica/mesh/common/engine_restart.hpp"
-#include "kernel/replica/mesh/common/predicates.hpp"
 #include "kernel/state/fence_answer.hpp"
 
 namespace lockstep::replica::mesh {

@@ -18,7 +18,6 @@
 #include <utility>
 #include <vector>
 
-#include "kernel/replica/machinery/machinery.hpp"
 #include "kernel/replica/mesh/common/fencing.hpp"
 #include "kernel/replica/mesh/common/forwarded_io.hpp"
 #include "kernel/replica/mesh/common/forwarding.hpp"

@@ -10,7 +10,6 @@
 
 #include "kernel/replica/containers/object_pool.hpp"
 #include "kernel/replica/machinery/machinery.hpp"
-#include "kernel/wire/mesh_payloads.hpp"
 
 namespace lockstep::replica::mesh {
 

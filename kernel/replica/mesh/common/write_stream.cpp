@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "kernel/replica/mesh/common/pass_on.hpp"
-#include "kernel/replica/mesh/common/predicates.hpp"
 #include "kernel/replica/mesh/common/pull_ahead.hpp"
 
 namespace lockstep::replica::mesh {

@@ -9,7 +9,6 @@
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/core/peer/two_phase_commit.hpp"
 #include "kernel/state/handshake.hpp"
-#include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {}
 
