@@ -4,11 +4,9 @@
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/arguments.hpp"

@@ -7,10 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
-#include <utility>
 
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/peer_id.hpp"

@@ -1,5 +1,4 @@
 // Gathers what status shows from the mechanisms.
-#include <fmt/format.h>
 
 #include "kernel/replica/assembly.hpp"
 #include "kernel/replica/machinery/waiting_reasons.hpp"

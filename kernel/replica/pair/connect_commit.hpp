@@ -9,7 +9,6 @@
 #include <cstdint>
 #include <map>
 #include <optional>
-#include <string_view>
 
 #include "kernel/replica/pair/transactions.hpp"
 

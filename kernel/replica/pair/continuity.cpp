@@ -1,7 +1,5 @@
 #include "kernel/replica/pair/continuity.hpp"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 
 #include "kernel/replica/pair/control.hpp"

@@ -8,7 +8,6 @@
 #include "kernel/base/marker.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/state/attach_state.hpp"
-#include "kernel/state/generation.hpp"
 
 namespace lockstep::replica {
 

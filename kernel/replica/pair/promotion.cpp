@@ -1,6 +1,5 @@
 #include "kernel/replica/pair/promotion.hpp"
 
-#include <algorithm>
 #include <memory>
 #include <set>
 #include <utility>

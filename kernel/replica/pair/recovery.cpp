@@ -1,9 +1,5 @@
 #include "kernel/replica/pair/recovery.hpp"
 
-#include <algorithm>
-
-#include <fmt/format.h>
-
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica {

@@ -9,7 +9,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/outcome.hpp"

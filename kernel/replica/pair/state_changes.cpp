@@ -1,11 +1,8 @@
 #include "kernel/replica/pair/state_changes.hpp"
 
 #include <algorithm>
-#include <utility>
-#include <vector>
 
 #include <fmt/compile.h>
-#include <fmt/format.h>
 
 #include "kernel/base/marker.hpp"
 #include "kernel/replica/machinery/state_log.hpp"

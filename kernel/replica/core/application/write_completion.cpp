@@ -1,6 +1,4 @@
 // The second half of a write's way: the answers of disk and peer, and what is reported when.
-#include <algorithm>
-#include <cerrno>
 #include <utility>
 
 #include "kernel/replica/core/application/read_path.hpp"

@@ -1,6 +1,4 @@
 // Attaching a disk: read the superblock, judge it, load the bitmap, store that the disk is in use.
-#include <cerrno>
-#include <cstdlib>
 #include <utility>
 
 #include <fmt/format.h>

@@ -17,7 +17,6 @@
 #include <array>
 #include <functional>
 #include <memory>
-#include <optional>
 #include <vector>
 
 #include "kernel/format/geometry.hpp"

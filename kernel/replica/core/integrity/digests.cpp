@@ -6,8 +6,6 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include <algorithm>
-#include <memory>
 #include <string>
 
 #include "kernel/base/crc32c.hpp"

@@ -1,7 +1,6 @@
 #include "kernel/replica/core/peer/bitmap_exchange.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "kernel/replica/core/resource_context.hpp"

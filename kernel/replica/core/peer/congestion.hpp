@@ -7,7 +7,6 @@
 // With `disconnect` the connection is given up instead.
 #pragma once
 
-#include <cstdint>
 #include <string>
 
 #include "kernel/options/options.hpp"

@@ -2,9 +2,6 @@
 // begins.
 #include "kernel/replica/core/peer/peer_epochs.hpp"
 
-#include <algorithm>
-#include <memory>
-
 #include "kernel/replica/core/disk/disks.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 

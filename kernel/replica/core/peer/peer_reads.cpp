@@ -4,7 +4,6 @@
 #include <cerrno>
 
 #include "kernel/replica/core/disk/disks.hpp"
-#include "kernel/replica/core/integrity/digests.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
 namespace lockstep::replica {

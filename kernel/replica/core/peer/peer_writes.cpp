@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 
-#include <fmt/format.h>
-
 #include "kernel/base/marker.hpp"
 #include "kernel/replica/core/disk/disks.hpp"
 #include "kernel/replica/core/resource_context.hpp"

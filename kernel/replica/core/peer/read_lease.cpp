@@ -1,7 +1,6 @@
 #include "kernel/replica/core/peer/read_lease.hpp"
 
 #include <algorithm>
-#include <cerrno>
 
 #include "kernel/replica/core/resource_context.hpp"
 

@@ -1,7 +1,6 @@
 // The source's half of a resync, and the waiting that reads of the resync, of verify and of the
 // peer's application have in common.
 #include <cerrno>
-#include <cstring>
 
 #include "kernel/replica/core/disk/disks.hpp"
 #include "kernel/replica/core/integrity/digests.hpp"

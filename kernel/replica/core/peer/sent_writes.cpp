@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "kernel/replica/core/application/write_path.hpp"
-#include "kernel/replica/core/integrity/digests.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
 namespace lockstep::replica {

@@ -1,13 +1,10 @@
 #include "kernel/replica/core/peer/transfer_log.hpp"
 
-#include <cstring>
-#include <memory>
 #include <utility>
 
 #include <fmt/format.h>
 
 #include "kernel/replica/core/application/write_path.hpp"
-#include "kernel/replica/core/integrity/digests.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
 namespace lockstep::replica {

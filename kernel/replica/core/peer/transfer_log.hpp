@@ -12,7 +12,6 @@
 //     epochs_   oldest [acked?] -> ... -> [closed, barrier sent] -> [closed] -> current (open)
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <functional>
 #include <vector>

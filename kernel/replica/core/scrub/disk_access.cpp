@@ -6,7 +6,6 @@
 #include <xxhash.h>
 
 #include "kernel/replica/core/disk/disks.hpp"
-#include "kernel/replica/core/integrity/digests.hpp"
 #include "kernel/replica/core/scrub/runner.hpp"
 
 namespace lockstep::replica::scrub {

@@ -4,9 +4,7 @@
 #include <bit>
 #include <cerrno>
 #include <cstring>
-#include <utility>
 
-#include "kernel/replica/core/integrity/digests.hpp"
 #include "kernel/replica/mesh/common/predicates.hpp"
 
 namespace lockstep::replica::mesh {

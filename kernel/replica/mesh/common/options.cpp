@@ -1,6 +1,5 @@
 #include "kernel/replica/mesh/common/options.hpp"
 
-#include <string>
 #include <utility>
 
 #include <fmt/format.h>

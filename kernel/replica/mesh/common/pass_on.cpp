@@ -1,7 +1,6 @@
 #include "kernel/replica/mesh/common/pass_on.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <utility>
 
 #include "kernel/replica/mesh/common/resync_steps.hpp"

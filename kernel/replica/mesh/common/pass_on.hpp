@@ -5,7 +5,6 @@
 // all disks may fail the same request.
 #pragma once
 
-#include <cerrno>
 #include <cstdint>
 
 #include "kernel/replica/mesh/common/predicates.hpp"

@@ -1,8 +1,6 @@
 #include "kernel/replica/mesh/common/role.hpp"
 
 #include <utility>
-#include <variant>
-#include <vector>
 
 namespace lockstep::replica::mesh {
 

@@ -3,8 +3,6 @@
 #include <bit>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "kernel/replica/mesh/common/sizes.hpp"
 #include "kernel/replica/mesh/common/split_brain.hpp"
 #include "kernel/replica/mesh/drbd9/comparison.hpp"

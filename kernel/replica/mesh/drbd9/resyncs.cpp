@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include <fmt/format.h>
-
 #include "kernel/replica/core/disk/logical_block.hpp"
 #include "kernel/replica/mesh/common/split_brain.hpp"
 #include "kernel/replica/mesh/drbd9/busy_source.hpp"

@@ -1,7 +1,6 @@
 #include "kernel/replica/mesh/drbd9/secondary.hpp"
 
 #include <algorithm>
-#include <utility>
 
 #include "kernel/base/marker.hpp"
 #include "kernel/replica/mesh/drbd9/comparison.hpp"

@@ -1,6 +1,5 @@
 #include "kernel/replica/mesh/drbd9/transactions.hpp"
 
-#include <bit>
 #include <utility>
 
 namespace lockstep::replica::mesh::drbd9 {

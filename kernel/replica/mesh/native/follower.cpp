@@ -5,7 +5,6 @@
 #include "kernel/replica/mesh/common/records.hpp"
 #include "kernel/replica/mesh/common/resync_steps.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
-#include "kernel/replica/mesh/native/protocol.hpp"
 #include "kernel/replica/mesh/native/resyncs.hpp"
 
 namespace lockstep::replica::mesh::native {

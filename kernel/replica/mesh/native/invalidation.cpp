@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "kernel/replica/mesh/common/disk_commands.hpp"
-#include "kernel/replica/mesh/native/protocol.hpp"
 
 namespace lockstep::replica::mesh::native {
 

@@ -12,7 +12,6 @@
 #include "kernel/replica/mesh/common/service.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
 #include "kernel/replica/mesh/native/follower.hpp"
-#include "kernel/replica/mesh/native/protocol.hpp"
 #include "kernel/replica/mesh/native/voter_sets.hpp"
 
 namespace lockstep::replica::mesh::native {

@@ -12,7 +12,6 @@
 #include "kernel/replica/mesh/native/invalidation.hpp"
 #include "kernel/replica/mesh/native/leader.hpp"
 #include "kernel/replica/mesh/native/overdue_reports.hpp"
-#include "kernel/replica/mesh/native/protocol.hpp"
 #include "kernel/replica/mesh/native/resyncs.hpp"
 
 namespace lockstep::replica::mesh::native {

@@ -13,7 +13,6 @@
 #include "kernel/replica/mesh/common/sizes.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
 #include "kernel/replica/mesh/native/leader.hpp"
-#include "kernel/replica/mesh/native/protocol.hpp"
 
 namespace lockstep::replica::mesh::native {
 namespace {

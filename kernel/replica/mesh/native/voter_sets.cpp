@@ -1,7 +1,6 @@
 #include "kernel/replica/mesh/native/voter_sets.hpp"
 
 #include "kernel/replica/mesh/common/quorum.hpp"
-#include "kernel/replica/mesh/native/protocol.hpp"
 
 namespace lockstep::replica::mesh::native {
 namespace {
