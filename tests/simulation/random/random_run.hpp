@@ -54,10 +54,9 @@ struct run_result {
 };
 
 run_result run_random(const run_options& options);
-// Of a cluster, with its daemons; of the options only the seed, `verbose`, `wide`, `growing`,
-// `recovering`, `edges`, `dense` and `swarm` have a meaning there.
+// A pair in a cluster, with its daemons.
 run_result run_cluster(const run_options& options);
-// Of three to five replicas; only the seed, `steps` and `verbose` have a meaning there.
+// Three to five replicas, without and with the daemons.
 run_result run_mesh(const run_options& options);
 run_result run_mesh_cluster(const run_options& options);
 // Only the seed, `mesh`, `steps` and `verbose` have a meaning there.
