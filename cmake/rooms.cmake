@@ -73,7 +73,7 @@ function(lockstep_test name)
   target_link_libraries(${name} PRIVATE cmocka ${TEST_LIBRARIES})
   if(NOT TEST_LONG)
     # Optimising tests takes longer than running them as they are.
-    target_compile_options(${name} PRIVATE -O0)
+    target_compile_options(${name} PRIVATE -O0 $<$<CONFIG:RelWithDebInfo>:-g0>)
   endif()
   add_test(NAME ${name} COMMAND ${name})
   if(NOT TEST_LABELS)
