@@ -2,7 +2,7 @@
 
 passed=0 failed=0 failed_steps=() notes='' resume=()
 step_log=$(mktemp)
-trap 'rm -f "$step_log"' EXIT
+trap 'rm -f "$step_log" "$step_log.early"' EXIT
 
 # step NAME COMMAND...: runs the command, and shows its output only if it fails.
 step() {
@@ -19,6 +19,22 @@ step() {
         passed=$((passed + BASH_REMATCH[1])) failed=$((failed + BASH_REMATCH[2]))
     fi
     notes+=$(grep -aE '^(SKIPPED|FAILED|RESUMED) ' "$step_log")$'\n'
+    return "$code"
+}
+
+# start_early COMMAND...: runs the command on processor time that the next steps leave idle.
+# `step NAME finish_early` waits for it, and takes its output and its result.
+start_early() {
+    {
+        renice -n 19 -p "$BASHPID" >/dev/null
+        "$@"
+    } >"$step_log.early" 2>&1 &
+    early_job=$!
+}
+finish_early() {
+    local code=0
+    wait "$early_job" || code=$?
+    cat "$step_log.early"
     return "$code"
 }
 
