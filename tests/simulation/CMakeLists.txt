@@ -70,10 +70,10 @@ add_test(NAME simulation_once_failed
                  --simulate $<TARGET_FILE:simulate>)
 set_tests_properties(simulation_once_failed PROPERTIES LABELS simulation TIMEOUT 300)
 
-# lockstep_seeds(name count option...): the seeds from 1 to count. `./check` runs the first fifth, and
+# lockstep_seeds(name count option...): the seeds from 1 to count. `./check` runs the first tenth, and
 # `./check full` the rest.
 function(lockstep_seeds name count)
-  math(EXPR some "${count} / 5")
+  math(EXPR some "${count} / 10")
   math(EXPR next "${some} + 1")
   math(EXPR rest "${count} - ${some}")
   add_test(NAME ${name} COMMAND simulate ${ARGN} --seed 1 --count ${some})
