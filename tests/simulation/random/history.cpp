@@ -116,7 +116,7 @@ void history::kill_engine(unsigned side) {
     if (promoting_) {
         return; // see crash_node()
     }
-    seen_.engine_dies(side);
+    seen_.engine_is_killed(side);
     ++result_.crashes;
     at(side).kill();
 }

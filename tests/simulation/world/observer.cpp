@@ -470,6 +470,17 @@ void observer::all_is_doubtful() {
     }
 }
 
+// Under protocol A the Primary's send buffer is lost with its engine. Its disk keeps those writes,
+// so only a promotion of the peer may lose them.
+void observer::engine_is_killed(unsigned side) {
+    engine_dies(side);
+    if (is_primary(side) && settings_.node.net.protocol == options::protocol::a) {
+        for (volume_number number = 0; number < settings_.node.volumes; ++number) {
+            flushed_elsewhere_[1 - side].insert(number);
+        }
+    }
+}
+
 void observer::crashes(unsigned side) {
     look();
     for (auto& moving : moving_) {

@@ -32,6 +32,8 @@ public:
     void crashes(unsigned side);
     // Only its engine dies: what its activity log has is marked, and nothing is lost.
     void engine_dies(unsigned side) { fell_[side] = true; }
+    // No other engine takes its place, so the peer may be promoted.
+    void engine_is_killed(unsigned side);
     // Its disk has failed, or is given up by force whatever it has.
     void now_without_disk(unsigned side);
     // It is Primary in name only: another one was promoted since, and it completes nothing.
@@ -110,7 +112,8 @@ private:
     std::array<std::uint64_t, 2> errors_{};
     std::array<instant, 2> unheard_error_until_{};
     std::array<bool, 2> was_primary_{};
-    // Volumes whose last flushes only the peer's disk had when this node lost its cache.
+    // Volumes whose last flushes only the peer's disk had when this node lost its cache, or the
+    // peer its send buffer.
     std::array<std::set<volume_number>, 2> flushed_elsewhere_;
     // Lost its disk: the peer's stored generation at that time.
     std::array<std::map<volume_number, std::uint64_t>, 2> moving_;
