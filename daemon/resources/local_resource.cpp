@@ -586,6 +586,9 @@ void local_resource::stepped_down(const engines::command_end& how) {
         node_.arbiter.demoted(name()); // the engine says so itself, unless it is Primary again
         if (duty_.serve) {
             look();
+        } else if (is_serving()) {
+            // If drbdadm has promoted the engine again, no further report will come.
+            wake_at(demote_again_at_, demotion_shows_by_);
         }
         return;
     }

@@ -264,6 +264,18 @@ void a_move_whose_stop_fails_is_cancelled_and_can_be_repeated(void**) {
     assert_int_equal(at.chain->syncs, 0);
 }
 
+void a_move_goes_on_if_the_engine_is_promoted_again_during_its_demotion(void**) {
+    node at(true);
+    serve_beside_an_able_peer(at);
+    at.daemons.at(2).book->propose(name, arbiter::move_to{2});
+    at.settle();
+    at.services_end(chain_state::stopped);
+    at.ends(command::demote); // the engine's state is the same as before
+    assert_true(at.orders.empty());
+    at.after(second);
+    at.ends(command::demote);
+}
+
 void a_standby_whose_demotion_is_refused_keeps_the_services(void**) {
     node at(true);
     serve_beside_an_able_peer(at);
@@ -386,6 +398,7 @@ int main() {
         cmocka_unit_test(a_promotion_that_failed_is_tried_again_after_a_while),
         cmocka_unit_test(a_demotion_that_failed_is_somebody_s_trouble),
         cmocka_unit_test(a_move_whose_stop_fails_is_cancelled_and_can_be_repeated),
+        cmocka_unit_test(a_move_goes_on_if_the_engine_is_promoted_again_during_its_demotion),
         cmocka_unit_test(a_standby_whose_demotion_is_refused_keeps_the_services),
         cmocka_unit_test(a_failed_service_is_synced_before_it_is_demoted_by_force),
         cmocka_unit_test(failures_in_a_row_do_not_lengthen_the_pause),
