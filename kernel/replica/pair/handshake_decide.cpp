@@ -29,6 +29,15 @@ static bool is_unusable_for_primary(const peer_volume& target, const wire::uuids
            (uuids.flags & wire::uuid_flag::inconsistent) != 0;
 }
 
+// The Primary's disk was attached as Outdated only because the peer might have gone on without it.
+// The peer has not, and it has lost writes that this disk has.
+static bool holds_lost_writes(const peer_volume& target, const wire::uuids& uuids) {
+    const volume& own = target.own;
+    return notes(target).lost_writes && !notes(own).peer_is_ahead && !target.connected() &&
+           own.has_disk(disk::outdated) && uuids.bitmap == 0 &&
+           state::identity(own.disk->generation().current) == state::identity(uuids.current);
+}
+
 void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uuids) {
     notes(target).uuids = uuids;
     notes(target).uuids_are_old = false;
@@ -36,6 +45,13 @@ void volume_handshake::uuids_received(peer_volume& target, const wire::uuids& uu
         state::identity(notes(target.own).presented_before) == state::identity(uuids.current)) {
         notes(target.own).effective_generation =
             std::exchange(notes(target.own).presented_before, 0);
+        if (holds_lost_writes(target, uuids)) {
+            marker("returned-disk-has-lost-writes");
+            force_state(target.own, change_to(disk::consistent));
+            // The peer may have chosen the direction from our previous state.
+            peer_.reconnect("the local disk is not Outdated: the peer has nothing newer");
+            return;
+        }
     }
     if (!state::may_connect_generation(target.whole_state(), notes(target.own).effective_generation,
                                        uuids.current)) {
