@@ -49,6 +49,7 @@ public:
                 in_flight_ -= replies_.front().sectors;
                 done_sectors_ += replies_.front().sectors;
                 pace.arrived(replies_.front().sectors);
+                pace.answered(now_ - replies_.front().asked_at);
                 replies_.pop_front();
             }
             in_flight_max_ = std::max(in_flight_max_, in_flight_);
@@ -89,6 +90,7 @@ private:
     struct event {
         instant at;
         std::uint64_t sectors;
+        instant asked_at = 0;
     };
 
     void request() {
@@ -104,7 +106,7 @@ private:
             const std::uint32_t part = std::min<std::uint32_t>(blocks, 32); // 128 KiB
             blocks -= part;
             link_free_ = std::max(link_free_, now_) + part * 4 * second / kib_per_second_;
-            replies_.push_back({link_free_ + delay_, std::uint64_t{part} * 8});
+            replies_.push_back({link_free_ + delay_, std::uint64_t{part} * 8, now_});
             in_flight_ += std::uint64_t{part} * 8;
         }
         in_flight_max_ = std::max(in_flight_max_, in_flight_);
@@ -148,7 +150,9 @@ void never_more_than_the_maximum_in_any_second(void**) {
         const std::uint32_t limit =
             options.c_plan_ahead_ds == 0 ? options.resync_rate_kib : options.c_max_rate_kib;
         RC_ASSERT(subject.busiest_second_kib() <= std::max<std::uint32_t>(limit, 4));
-        RC_ASSERT(subject.in_flight_max() <= buffers / 2 * 8);
+        const bool follows_round_trip =
+            buffers == 2048 && options.c_fill_target_sectors == 100 && options.c_plan_ahead_ds != 0;
+        RC_ASSERT(subject.in_flight_max() <= (follows_round_trip ? 64 * mib * 2 : buffers / 2 * 8));
     }));
 }
 
@@ -210,6 +214,20 @@ void every_link_is_used(void**) {
         print_message("# link of %lu KiB/s: %lu\n", static_cast<unsigned long>(capacity),
                       static_cast<unsigned long>(rate));
         assert_true(rate * 100 >= capacity * 90);
+    }
+}
+
+void a_long_link_is_filled_but_not_flooded_with_default_options(void**) {
+    for (const std::uint64_t capacity : {1UL * mib, 24UL * mib, 90UL * mib}) {
+        for (const std::uint64_t delay_ms : {20, 50, 150, 300}) {
+            simulation subject({}, 2048, capacity, delay_ms * millisecond);
+            subject.run_until(subject.now() + 5 * second);
+            subject.forget_in_flight_max();
+            const std::uint64_t before = subject.done_kib();
+            subject.run_until(subject.now() + 20 * second);
+            assert_in_range((subject.done_kib() - before) / 20, capacity * 9 / 10, capacity * 1.01);
+            assert_in_range(subject.in_flight_max() / 2 * 1000 / capacity, 0, 3 * delay_ms + 1000);
+        }
     }
 }
 
@@ -352,6 +370,7 @@ int main() {
         cmocka_unit_test(the_defaults_reach_their_maximum_rate),
         cmocka_unit_test(a_fast_link_is_filled_quickly),
         cmocka_unit_test(every_link_is_used),
+        cmocka_unit_test(a_long_link_is_filled_but_not_flooded_with_default_options),
         cmocka_unit_test(a_link_that_slows_down_is_not_flooded),
         cmocka_unit_test(what_is_in_flight_goes_to_the_fill_target),
         cmocka_unit_test(a_larger_fill_target_keeps_more_in_flight),

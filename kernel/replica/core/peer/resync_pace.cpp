@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <limits>
+#include <utility>
 
 namespace lockstep::replica {
 
@@ -11,6 +12,10 @@ constexpr std::int64_t block = resync_pace::sectors_per_block;
 constexpr std::int64_t first_budget_min = 256; // 128 KiB
 constexpr std::int64_t sectors_per_kib = 2;
 constexpr std::int64_t steps_per_second = 10;
+constexpr instant long_round_trip = nanoseconds_per_second / 200;
+constexpr std::int64_t pipe_max = 64 << 11;
+// Two requests of the largest size, which take their own time on the link and on the disks.
+constexpr std::int64_t pipe_slack_max = 2 << 11;
 constexpr std::int64_t unlimited = std::numeric_limits<std::int64_t>::max() / 4;
 
 } // namespace
@@ -29,6 +34,12 @@ void resync_pace::configure(const options::disk_options& disk, std::uint32_t max
     resync_rate_kib_ = disk.resync_rate_kib;
     throttle_.configure(disk.c_min_rate_kib);
     window_ = std::max<std::int64_t>(max_buffers / 2, 1) * block;
+    const bool follows_round_trip =
+        !fixed_rate() && fill_target_ == options::disk_options{}.c_fill_target_sectors;
+    pipe_limit_ = !follows_round_trip                                 ? 0
+                  : max_buffers == options::net_options{}.max_buffers ? pipe_max
+                                                                      : window_;
+    pipe_ = std::min(pipe_, pipe_limit_);
 }
 
 void resync_pace::start(instant now) {
@@ -37,8 +48,35 @@ void resync_pace::start(instant now) {
     budget_ = 0;
     step_budget_ = 0;
     arrived_ = 0;
+    round_trip_ = never;
+    sample_began_ = now;
+    sampled_ = 0;
+    last_rate_ = pipe_ = 0;
     fixed_.restart(now);
     forget_plan();
+}
+
+// Twice the bandwidth-delay product: while the window limits the rate, both double with each
+// sample.
+void resync_pace::measure_pipe(instant now) {
+    if (pipe_limit_ == 0 || round_trip_ < long_round_trip) {
+        pipe_ = 0;
+        return;
+    }
+    const instant duration = now - sample_began_;
+    if (duration < std::max(round_trip_, step_time)) {
+        return;
+    }
+    const auto milliseconds = [](instant time) {
+        return static_cast<std::int64_t>(time / 1'000'000);
+    };
+    const std::int64_t sample =
+        static_cast<std::int64_t>(std::exchange(sampled_, 0)) * 1000 / milliseconds(duration);
+    const std::int64_t rate = std::max(sample, std::exchange(last_rate_, sample));
+    sample_began_ = now;
+    pipe_ = std::min(2 * rate * milliseconds(round_trip_) / 1000 +
+                         std::min(rate / steps_per_second, pipe_slack_max) + first_budget_min,
+                     pipe_limit_);
 }
 
 void resync_pace::forget_plan() {
@@ -145,14 +183,16 @@ std::uint32_t resync_pace::blocks_now(instant now, std::uint64_t in_flight_secto
     if (!stepped_ || now - last_step_ >= step_time || came_back_early) {
         step(now, in_flight);
     }
+    measure_pipe(now);
+    const std::int64_t budget = throttled_ ? budget_ : std::max(budget_, pipe_ - in_flight);
     const std::int64_t room =
-        std::min({budget_, window_ - in_flight, most_in_a_second() - asked_total_});
+        std::min({budget, window() - in_flight, most_in_a_second() - asked_total_});
     return room < block ? 0 : static_cast<std::uint32_t>(room / block);
 }
 
 std::uint64_t resync_pace::blocks_in_window(std::uint64_t in_flight_sectors) const {
-    const auto window = static_cast<std::uint64_t>(window_);
-    return (window - std::min(window, in_flight_sectors)) / sectors_per_block;
+    const auto most = static_cast<std::uint64_t>(window());
+    return (most - std::min(most, in_flight_sectors)) / sectors_per_block;
 }
 
 void resync_pace::requested(instant now, std::uint32_t blocks) {

@@ -16,6 +16,8 @@
 // - As long as the whole budget is spent and comes back within its step, the budget doubles, from
 //   the first backlog on it grows by an eighth; DRBD adds a few KiB/s in each step. Below the
 //   maximum a step ends as soon as everything has come back, so that the link is not idle.
+// - On a link with a long round trip, what is under way follows the bandwidth-delay product, unless
+//   c-fill-target is set. The controller alone would keep 50 KiB under way there.
 // - Never more than c-max-rate (resync-rate) in any second, however the steps fall.
 //
 // Sources: Linux 6.1 drivers/block/drbd/drbd_worker.c (drbd_rs_controller,
@@ -24,6 +26,7 @@
 // No clock: every call says what time it is, and time never goes back.
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 
@@ -46,7 +49,12 @@ public:
     void start(instant now);
 
     // Replies came in: so many sectors are no longer in flight.
-    void arrived(std::uint64_t sectors) { arrived_ += sectors; }
+    void arrived(std::uint64_t sectors) {
+        arrived_ += sectors;
+        sampled_ += sectors;
+    }
+    // A request was answered after this time. The shortest time counts as the round trip.
+    void answered(instant latency) { round_trip_ = std::min(round_trip_, latency); }
     // So many of them were equal or zeroes. They do not count against the default c-max-rate.
     void not_transferred(std::uint64_t sectors);
     // Tell it what the application does (see there).
@@ -79,6 +87,8 @@ private:
     std::int64_t planned(std::int64_t in_flight);
     std::int64_t grown(std::int64_t plan, std::int64_t in_flight);
     void forget_plan();
+    void measure_pipe(instant now);
+    std::int64_t window() const { return std::max(window_, pipe_); }
     void advance_slots(instant now);
 
     // Options; sectors and steps.
@@ -89,6 +99,7 @@ private:
     bool max_rate_is_set_ = false;
     std::uint32_t resync_rate_kib_ = 0;
     std::int64_t window_ = 0;
+    std::int64_t pipe_limit_ = 0; // a chosen max-buffers is obeyed
 
     // Corrections planned for the coming steps, and their sum.
     std::array<std::int64_t, plan_max> plan_{};
@@ -107,6 +118,12 @@ private:
     resync_throttle throttle_;
     bool throttled_ = false;
     std::uint32_t want_kib_ = 0;
+
+    instant round_trip_ = never;
+    instant sample_began_ = 0;
+    std::uint64_t sampled_ = 0;  // sectors that have arrived since then
+    std::int64_t last_rate_ = 0; // sectors a second, in the sample before
+    std::int64_t pipe_ = 0;      // sectors to keep under way; 0 on a short link
 
     // Sectors requested in the slots of the last second.
     std::array<std::int64_t, slots> asked_{};

@@ -197,6 +197,7 @@ bool resync_runner::give_back_asked(peer_volume& target, std::uint64_t sector, s
     if (asked == nullptr || asked->size != size) {
         return false;
     }
+    target.pace.answered(context_.now() - asked->begun);
     const bool is_spoiled = peer_.link.rules.repeats_runs && asked->failed;
     peer_.requests.release(*asked);
     if (is_spoiled) {
