@@ -9,6 +9,8 @@
 #include <cstring>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "kernel/base/check.hpp"
 
 namespace lockstep::host {
@@ -27,6 +29,30 @@ constexpr instant other_paths_after = 200 * millisecond;
 
 void set_option(int socket, int level, int name, int value) {
     ::setsockopt(socket, level, name, &value, sizeof value);
+}
+
+// Without CAP_NET_ADMIN the kernel limits the size to wmem_max or rmem_max.
+void set_buffer(int socket, int forced, int limited, std::uint32_t bytes) {
+    const auto value = static_cast<int>(bytes);
+    if (bytes != 0 && ::setsockopt(socket, SOL_SOCKET, forced, &value, sizeof value) != 0) {
+        set_option(socket, SOL_SOCKET, limited, value);
+    }
+}
+
+// Empty if the buffer has the wanted size.
+std::string buffer_shortfall(int socket, int name, std::uint32_t wanted) {
+    int doubled = 0; // for the kernel's own bookkeeping
+    socklen_t size = sizeof doubled;
+    if (::getsockopt(socket, SOL_SOCKET, name, &doubled, &size) != 0 ||
+        std::cmp_greater_equal(doubled / 2, wanted)) {
+        return {};
+    }
+    const bool sends = name == SO_SNDBUF;
+    return fmt::format(
+        "{} is {} bytes, but the kernel grants only {}. Raise the sysctl {}, or give "
+        "the engine CAP_NET_ADMIN.",
+        sends ? "sndbuf-size" : "rcvbuf-size", wanted, doubled / 2,
+        sends ? "net.core.wmem_max" : "net.core.rmem_max");
 }
 
 ssize_t peek(int socket) {
@@ -146,12 +172,8 @@ void peer_link::clear_addresses() {
 
 void peer_link::prepare(int socket) const {
     // Before connect or listen: the window scale is settled with the first segment.
-    if (net_.sndbuf_size != 0) {
-        set_option(socket, SOL_SOCKET, SO_SNDBUF, static_cast<int>(net_.sndbuf_size));
-    }
-    if (net_.rcvbuf_size != 0) {
-        set_option(socket, SOL_SOCKET, SO_RCVBUF, static_cast<int>(net_.rcvbuf_size));
-    }
+    set_buffer(socket, SO_SNDBUFFORCE, SO_SNDBUF, net_.sndbuf_size);
+    set_buffer(socket, SO_RCVBUFFORCE, SO_RCVBUF, net_.rcvbuf_size);
     set_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
 }
 
@@ -465,6 +487,13 @@ void peer_link::established(socket_id data, socket_id meta, bool resolve_conflic
         prepare(pair.fds[i].get());
         set_option(pair.fds[i].get(), SOL_SOCKET, SO_PRIORITY,
                    i == 0 ? bulk_priority : interactive_priority);
+    }
+    for (const std::string& text :
+         {buffer_shortfall(pair.fds[0].get(), SO_SNDBUF, net_.sndbuf_size),
+          buffer_shortfall(pair.fds[0].get(), SO_RCVBUF, net_.rcvbuf_size)}) {
+        if (!text.empty()) {
+            log(log_level::warning, text);
+        }
     }
     if (!net_.tls) {
         start_clear_text(std::move(pair));

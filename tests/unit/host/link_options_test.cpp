@@ -65,7 +65,7 @@ std::uint16_t free_port() {
 
 struct node {
     node(event_loop& loop, const std::string& local, const std::string& peer)
-        : wire(loop, end, [](replica::log_level, std::string_view) {}) {
+        : wire(loop, end, [this](replica::log_level, std::string_view line) { log += line; }) {
         end.of = &wire;
         const auto set =
             wire.set_addresses(*parse_socket_address(local), *parse_socket_address(peer));
@@ -73,6 +73,7 @@ struct node {
     }
     ~node() { wire.quiesce(); }
 
+    std::string log;
     user end;
     peer_link wire;
 };
@@ -153,6 +154,18 @@ void sndbuf_size_and_rcvbuf_size_are_those_of_the_sockets(void**) {
         assert_true(option_of(fd, SOL_SOCKET, SO_SNDBUF) != 2 * 65536);
         assert_true(option_of(fd, SOL_SOCKET, SO_RCVBUF) != 2 * 49152);
     }
+}
+
+void a_buffer_above_the_limit_of_the_system_is_granted_or_reported(void**) {
+    options::net_options net = quick();
+    net.sndbuf_size = net.rcvbuf_size = 10 << 20;
+    stage on;
+    on.connect(net);
+    const int fd = connections().front();
+    assert_int_equal(option_of(fd, SOL_SOCKET, SO_SNDBUF) < 20 << 20,
+                     on.a.log.find("net.core.wmem_max") != std::string::npos);
+    assert_int_equal(option_of(fd, SOL_SOCKET, SO_RCVBUF) < 20 << 20,
+                     on.a.log.find("net.core.rmem_max") != std::string::npos);
 }
 
 // TCP segments that a long row of small pieces needs.
@@ -248,6 +261,7 @@ void connect_int_is_the_pause_between_attempts(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(sndbuf_size_and_rcvbuf_size_are_those_of_the_sockets),
+        cmocka_unit_test(a_buffer_above_the_limit_of_the_system_is_granted_or_reported),
         cmocka_unit_test(tcp_cork_gathers_small_packets),
         cmocka_unit_test(socket_check_timeout_is_the_time_before_both_sockets_are_looked_at),
         cmocka_unit_test(without_that_option_a_peer_that_answers_is_not_waited_for),
