@@ -118,4 +118,21 @@ result<use_notice> decode(command code, const_byte_span payload, const protocol&
         .map([&value] { return value; });
 }
 
+std::size_t encoded_bytes(const rs_equal_blocks&, const protocol& rules) {
+    return fixed_bytes(command::rs_equal_blocks, rules);
+}
+
+void encode(byte_writer& to, const rs_equal_blocks& value, const protocol&) {
+    put_each(to, value.sector, value.size_bytes, value.mask);
+}
+
+template <>
+result<rs_equal_blocks> decode(command code, const_byte_span payload, const protocol& rules) {
+    rs_equal_blocks value;
+    return take_each(code, payload, rules, value.sector, value.size_bytes, value.mask)
+        .and_then([&] { return check_sector(code, value.sector); })
+        .and_then([&] { return check_size(code, value.size_bytes, 512, data_bytes_max); })
+        .map([&value] { return value; });
+}
+
 } // namespace lockstep::wire

@@ -95,4 +95,24 @@ void encode(byte_writer& to, const use_notice& value, const protocol& rules);
 template <>
 result<use_notice> decode(command code, const_byte_span payload, const protocol& rules);
 
+// RS_COMPARE_REQUEST has the header of DATA, with the size of the range in bytes as its block id.
+// Its data are a hash of this size for each 4 KiB block, and then zeroes up to a whole sector.
+inline constexpr std::size_t block_hash_bytes = 16;
+
+// The answer if only some blocks of the range differ. The target requests those again.
+struct rs_equal_blocks {
+    std::uint64_t sector = 0;
+    std::uint32_t size_bytes = 4096;
+    std::array<std::uint64_t, data_bytes_max / 4096 / 64> mask{};
+
+    bool has(std::size_t block) const { return (mask.at(block / 64) >> (block % 64) & 1U) != 0; }
+    void add(std::size_t block) { mask.at(block / 64) |= std::uint64_t{1} << (block % 64); }
+    bool operator==(const rs_equal_blocks&) const = default;
+};
+
+std::size_t encoded_bytes(const rs_equal_blocks& value, const protocol& rules);
+void encode(byte_writer& to, const rs_equal_blocks& value, const protocol& rules);
+template <>
+result<rs_equal_blocks> decode(command code, const_byte_span payload, const protocol& rules);
+
 } // namespace lockstep::wire

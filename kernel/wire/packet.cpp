@@ -138,6 +138,8 @@ constexpr std::array rows{
     row{c::scrub_data, "SCRUB_DATA", place::data, 24, tail::data, with_integrity},
     row{c::security_notice, "SECURITY_NOTICE", place::data, 17, tail::none, with_integrity},
     row{c::use_notice, "USE_NOTICE", place::data, 19, tail::none, with_integrity},
+    row{c::rs_compare_request, "RS_COMPARE_REQUEST", place::data, 24, tail::data, with_integrity},
+    row{c::rs_equal_blocks, "RS_EQUAL_BLOCKS", place::meta, 44, tail::none, with_integrity},
     row{c::initial_meta, "INITIAL_META", place::fresh, 0},
     row{c::initial_data, "INITIAL_DATA", place::fresh, 0},
     row{c::connection_features, "CONNECTION_FEATURES", place::data, 72},
@@ -279,9 +281,13 @@ bool belongs_on(command code, socket_kind socket) {
     return r != nullptr && fits(r->where, socket);
 }
 
-bool carries_data(command code) {
+bool carries_blocks(command code) {
     return code == command::data || code == command::data_reply || code == command::rs_data_reply ||
            code == command::scrub_data || code == command::forward_data;
+}
+
+bool carries_data(command code) {
+    return carries_blocks(code) || code == command::rs_compare_request;
 }
 
 std::uint32_t fixed_bytes(command code, const protocol& rules) {

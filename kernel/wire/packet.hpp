@@ -108,6 +108,8 @@ enum class command : std::uint16_t {
     scrub_data = 0x4c13,
     security_notice = 0x4c14,
     use_notice = 0x4c15,
+    rs_compare_request = 0x4c16,
+    rs_equal_blocks = 0x4c17,
     initial_meta = 0xfff1,
     initial_data = 0xfff2,
     connection_features = 0xfffe,
@@ -128,6 +130,8 @@ bool belongs_on(command code, socket_kind socket);
 // True for packets whose payload is application or resync data, which a receiver reads into
 // aligned buffers apart from the fixed part: DATA, DATA_REPLY, RS_DATA_REPLY, SCRUB_DATA,
 // FORWARD_DATA.
+bool carries_blocks(command code);
+// Those, and the packets whose long lists travel in the same way.
 bool carries_data(command code);
 
 // The least and the greatest length that the header may announce, digests included.

@@ -139,10 +139,13 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::forward_request>{});
     case forward_reply:
         return visit(payload_type<wire::forward_reply>{});
+    case rs_equal_blocks:
+        return visit(payload_type<wire::rs_equal_blocks>{});
     case use_notice:
         return visit(payload_type<wire::use_notice>{});
     case forward_data:
     case scrub_data:
+    case rs_compare_request:
     case security_notice:
         return visit(payload_type<wire::data_header>{});
     case trim:

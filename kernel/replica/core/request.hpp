@@ -190,6 +190,7 @@ struct peer_request : list_hook<in_waiting>, list_hook<in_volume> {
     std::uint64_t epoch_serial = 0;
     buffer_ref buffer;
     wire::digest digest;
+    std::vector<std::byte> block_hashes; // the target's, instead of `digest`
     interval_set::node interval;
     disk_request disk;
     std::uint64_t link_serial = 0; // of the connection it came by: answers go nowhere else

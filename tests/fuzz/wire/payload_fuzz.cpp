@@ -85,6 +85,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     check_of_mesh<wire::forward_reply>(wire::command::forward_reply, input);
     check_of_mesh<wire::use_notice>(wire::command::use_notice, input);
     check_of_mesh<wire::security_notice>(wire::command::security_notice, input);
+    check_of_mesh<wire::rs_equal_blocks>(wire::command::rs_equal_blocks, input);
     check_of_mesh<wire::checkpoint>(wire::command::checkpoint, input);
     check_of_mesh<wire::scrub_request>(wire::command::scrub_request, input);
     check_of_mesh<wire::scrub_reply>(wire::command::scrub_reply, input);

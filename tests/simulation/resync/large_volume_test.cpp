@@ -175,7 +175,7 @@ void the_resync_after_a_crash_copies_only_what_differs(void**) {
     const auto before = received();
     it.cut_off(0, false);
     it.all_equal();
-    assert_in_range(received() - before, 4, 8 << 10);
+    assert_in_range(received() - before, 4, 16);
     assert_true(it.nodes[0]->data_disk(0).snapshot()[3 << 8] ==
                 it.nodes[1]->data_disk(0).snapshot()[3 << 8]);
 }

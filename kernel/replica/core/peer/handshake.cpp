@@ -65,13 +65,13 @@ void handshake::link_established(bool resolve_conflicts) {
     deadline_.arm(context_.now() + patience());
     own_rules_ = rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk | rule_never_synced |
                  rule_unchanged_side | rule_checks_integrity | rule_knows_mesh | rule_knows_mixed |
-                 rule_compares_security | rule_knows_use_notice |
+                 rule_compares_security | rule_knows_use_notice | rule_compares_blocks |
                  context_.plane->links.offered_rules(peer_);
     peer_.offer.send({context_.incarnation, peer_.lease.offered_ms(), own_rules_});
 }
 
-bool handshake::peer_compares_security() const {
-    return peer_.link.rules.checks_integrity && (peer_rules() & rule_compares_security) != 0;
+bool handshake::peer_knows(std::uint64_t rule) const {
+    return peer_.link.up && peer_.link.rules.checks_integrity && (peer_rules() & rule) != 0;
 }
 
 void handshake::unexpected(command code) {

@@ -49,7 +49,8 @@ public:
 
     bool before_parameters() const { return phase_ != phase::parameters; }
     std::string_view integrity_algorithm() const { return integrity_; }
-    bool peer_compares_security() const;
+    // For the capabilities that add integrity packets.
+    bool peer_knows(std::uint64_t rule) const;
     bool peer_is_lockstep() const { return lockstep_.has_value(); }
     // The last PROTOCOL or PROTOCOL_UPDATE in each direction.
     options::protocol sent_protocol() const { return sent_protocol_; }

@@ -75,8 +75,9 @@ void link::note_queued(channel which) {
 void link::send_data(peer_volume& about, wire::command code, const wire::data_header& head,
                      const_byte_span data, const buffer_ref& hold, app_request* write) {
     const auto size = static_cast<std::uint32_t>(data.size());
-    about.counters.sent_sectors +=
-        code != wire::command::data ? size / 512 : 0; // see sent_writes::send()
+    if (code != wire::command::data && wire::carries_blocks(code)) { // see sent_writes::send()
+        about.counters.sent_sectors += size / 512;
+    }
     const wire::digest digest = digest_of(peer_.handshake.integrity_algorithm(), data);
     outgoing_packet* const packet = begin(channel::data);
     if (packet == nullptr) {

@@ -35,7 +35,7 @@ void link_security::options_changed(const options::net_options& before) {
         }
     } else if (peer_.handshake.before_parameters()) {
         peer_.reconnect("the security settings changed during the handshake");
-    } else if (peer_.handshake.peer_compares_security()) {
+    } else if (peer_.handshake.peer_knows(rule_compares_security)) {
         const std::uint64_t salt = peer_.context.world.random_number();
         peer_.link.send(channel::data, 0, wire::command::security_notice,
                         wire::security_notice{wanted.uses_tls, salt, wanted.fingerprint(salt)});
@@ -61,7 +61,7 @@ std::string link_security::warning() const {
     }
     constexpr std::string_view reconnect =
         "run drbdadm disconnect and drbdadm connect on one Secondary at a time.";
-    if (!peer_.handshake.peer_compares_security()) {
+    if (!peer_.handshake.peer_knows(rule_compares_security)) {
         return fmt::format("The new tls or shared-secret setting is not in use yet, and this peer "
                            "can't check it. After adjusting all nodes, {}",
                            reconnect);

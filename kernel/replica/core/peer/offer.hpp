@@ -41,6 +41,7 @@ inline constexpr std::uint64_t rule_is_mixed = 128;
 inline constexpr std::uint64_t rule_checks_integrity = 512;
 inline constexpr std::uint64_t rule_compares_security = 2048;
 inline constexpr std::uint64_t rule_knows_use_notice = 4096;
+inline constexpr std::uint64_t rule_compares_blocks = 8192;
 
 class offer {
 public:

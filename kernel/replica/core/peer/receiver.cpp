@@ -112,7 +112,7 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
     if (target->lacks_it()) {
         return; // an answer from before it removed its volume
     }
-    target->counters.received_sectors += size / 512;
+    target->counters.received_sectors += wire::carries_blocks(head.code) ? size / 512 : 0;
     if (head.code == command::data) {
         peer_.writes.write_received(*target, *fixed, size, std::move(data));
     } else if (context_.plane->links.data_received(*target, head.code, *fixed, data)) {
@@ -123,6 +123,8 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
         read_path_.reply_received(*target, *fixed, size, data);
     } else if (head.code == command::rs_data_reply) {
         peer_.resync.reply_received(*target, *fixed, size, std::move(data));
+    } else if (head.code == command::rs_compare_request) {
+        peer_.resync.block_hashes_received(*target, *fixed, data.bytes().first(size));
     }
 }
 
@@ -316,6 +318,9 @@ bool receiver::meta_channel(const arrival& packet) {
     // What the peer had sent before it removed its volume answers nothing any more.
     if (peer_volume* const target = addressed(packet.head, log_level::info);
         target != nullptr && !target->lacks_it()) {
+        if (packet.head.code == command::rs_equal_blocks) {
+            return packet.to(peer_.resync, &resync_runner::equal_blocks_received, *target);
+        }
         packet.as<wire::block_ack>(
             [&](const auto& ack) { is_known = acknowledgement(packet.head.code, *target, ack); });
     }

@@ -8,6 +8,7 @@
 
 #include "kernel/replica/core/request.hpp"
 #include "kernel/state/types.hpp"
+#include "kernel/wire/integrity_payloads.hpp"
 #include "kernel/wire/payloads.hpp"
 
 namespace lockstep::replica {
@@ -47,13 +48,17 @@ public:
                         buffer_ref data, void (*acknowledge)(const peer_request&) = nullptr);
     void deallocated_received(peer_volume& target, const wire::block_range& range);
     void in_sync_received(peer_volume& target, const wire::block_ack& ack);
+    void equal_blocks_received(peer_volume& target, const wire::rs_equal_blocks& equal);
     void refused(peer_volume& target, const wire::block_ack& ack, bool cancelled);
     // Also when the application's writes have cleared bits.
     void check_finished(peer_volume& target);
 
     // --- source ---
     // The digest is empty unless the target compares checksums.
-    void serve_request(peer_volume& target, const wire::digest_request& request, bool thin);
+    void serve_request(peer_volume& target, const wire::digest_request& request, bool thin,
+                       const_byte_span block_hashes = {});
+    void block_hashes_received(peer_volume& target, const wire::data_header& head,
+                               const_byte_span hashes);
     void checksum_received(peer_volume& target, const wire::digest_request& request);
     void write_acknowledged(peer_volume& target, const wire::block_ack& ack, bool written);
 
@@ -77,6 +82,8 @@ private:
     bool asks_for_zeroes(const peer_volume& target, std::uint32_t size) const;
     void send_request(peer_volume& target, std::uint64_t sector, std::uint32_t size);
     void ask_for_data(peer_request& asked);
+    void send_checksum(peer_request& read);
+    static void clear_equal(peer_volume& target, const wire::rs_equal_blocks& equal);
     void checksum_read_done(peer_request& request, int error);
     void write_done(peer_request& write, int error);
     void admit_write(peer_request& write);

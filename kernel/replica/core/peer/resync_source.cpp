@@ -3,6 +3,7 @@
 #include <cerrno>
 
 #include "kernel/replica/core/disk/disks.hpp"
+#include "kernel/replica/core/integrity/block_hashes.hpp"
 #include "kernel/replica/core/integrity/digests.hpp"
 #include "kernel/replica/core/peer/resync.hpp"
 #include "kernel/replica/core/scrub/disk_access.hpp"
@@ -15,8 +16,21 @@ void resync_runner::checksum_received(peer_volume& target, const wire::digest_re
     serve_request(target, request, compares_ranges() && peer_.link.rules.has_thin_resync());
 }
 
+void resync_runner::block_hashes_received(peer_volume& target, const wire::data_header& head,
+                                          const_byte_span hashes) {
+    const std::uint64_t size = head.block_id;
+    if (size > wire::data_bytes_max || size % 512 != 0 ||
+        head.sector % bitmap::sectors_per_bit != 0 || hashes.size() != block_hashes_bytes(size)) {
+        peer_.protocol_error("RS_COMPARE_REQUEST: the hashes do not fit the range");
+        return;
+    }
+    serve_request(target,
+                  {{head.sector, wire::block_id_resync, static_cast<std::uint32_t>(size), 0}, {}},
+                  peer_.link.rules.has_thin_resync(), hashes);
+}
+
 void resync_runner::serve_request(peer_volume& target, const wire::digest_request& request,
-                                  bool thin) {
+                                  bool thin, const_byte_span block_hashes) {
     if (!context_.plane->syncs.accept_request(target)) {
         return;
     }
@@ -32,6 +46,8 @@ void resync_runner::serve_request(peer_volume& target, const wire::digest_reques
     }
     read->thin = thin;
     read->digest = request.of_block;
+    // They are copied, because waiting requests must leave the pool's buffers to the reads.
+    read->block_hashes.assign(block_hashes.begin(), block_hashes.end());
     ++target.counters.unacked;
     if (target.run.clears_at_request) {
         target.clear_marks(read->sector, read->sectors());
@@ -175,12 +191,18 @@ void resync_runner::answer_request(peer_request& request, int error) {
     gate_is_open(target); // it learns that this read has ended
     const const_byte_span data(request.buffer.data(), error == 0 ? request.size : 0);
     const bool by_checksum = request.digest.size > 0 && !target.run.distrusts_checksums;
+    const wire::rs_equal_blocks equal =
+        request.block_hashes.empty() || target.run.distrusts_checksums
+            ? wire::rs_equal_blocks{}
+            : equal_blocks(request.sector, data, request.block_hashes);
+    const bool clears = is_sync_source(target.state.connection) && !target.run.clears_at_request;
     --target.counters.unacked;
     if (error != 0) {
         count_failed(target, request.sector, request.size);
         peer_.requests.send_ack(request, command::neg_rs_dreply);
-    } else if (by_checksum && checksum_of(data) == request.digest) {
-        if (is_sync_source(target.state.connection) && !target.run.clears_at_request) {
+    } else if (by_checksum ? checksum_of(data) == request.digest
+                           : count_of(equal) == blocks_in(request.size)) {
+        if (clears) {
             target.clear_marks(request.sector, request.sectors());
         }
         target.run.same_checksum_bits += request.size / 4096;
@@ -188,6 +210,12 @@ void resync_runner::answer_request(peer_request& request, int error) {
     } else if (request.thin && all_zero(data)) {
         peer_.link.send(channel::data, target.number, command::rs_deallocated,
                         wire::block_range{request.sector, request.size, 0});
+    } else if (count_of(equal) > 0) {
+        if (clears) {
+            clear_equal(target, equal);
+        }
+        target.run.same_checksum_bits += count_of(equal);
+        peer_.link.send(channel::meta, target.number, command::rs_equal_blocks, equal);
     } else {
         peer_.link.send_data(target, command::rs_data_reply,
                              {request.sector, wire::block_id_resync}, data, request.buffer);
@@ -210,6 +238,19 @@ static bool may_be_unallocated(const peer_request& read) {
     return false;
 }
 
+void resync_runner::send_checksum(peer_request& read) {
+    peer_volume& target = *read.target;
+    const byte_span data(read.buffer.data(), read.size);
+    if (compares_ranges() && read.size > 4096 && peer_.handshake.peer_knows(rule_compares_blocks)) {
+        peer_.link.send_data(target, command::rs_compare_request, {read.sector, read.size},
+                             replace_by_block_hashes(data), read.buffer);
+    } else {
+        peer_.link.send(channel::data, target.number, command::csum_rs_request,
+                        wire::digest_request{{read.sector, wire::block_id_resync, read.size, 0},
+                                             checksum_of(data)});
+    }
+}
+
 // For a resync that has ended nothing is asked: nobody would take the answer, and writes to the
 // block would wait for it.
 void resync_runner::checksum_read_done(peer_request& request, int error) {
@@ -226,10 +267,7 @@ void resync_runner::checksum_read_done(peer_request& request, int error) {
     }
     const bool sends_checksum = error == 0 && !may_be_unallocated(request);
     if (sends_checksum) {
-        wire::digest_request out;
-        out.block = {request.sector, wire::block_id_resync, request.size, 0};
-        out.of_block = checksum_of({request.buffer.data(), request.size});
-        peer_.link.send(channel::data, target.number, command::csum_rs_request, out);
+        send_checksum(request);
     }
     if (!peer_.requests.current(request)) {
         peer_.requests.release(request);

@@ -3,6 +3,7 @@
 #include <bit>
 
 #include "kernel/replica/core/disk/disks.hpp"
+#include "kernel/replica/core/integrity/block_hashes.hpp"
 #include "kernel/replica/core/integrity/digests.hpp"
 #include "kernel/replica/core/peer/resync.hpp"
 #include "kernel/replica/core/resource_context.hpp"
@@ -113,6 +114,7 @@ bool resync_runner::request_next(peer_volume& target, std::uint32_t blocks_max,
             return false;
         }
         target.run.position = 0;
+        target.run.ranges.pass_ended();
         return false;
     }
     const std::uint64_t adjacent = adjacent_blocks(target, first);
@@ -329,6 +331,37 @@ void resync_runner::in_sync_received(peer_volume& target, const wire::block_ack&
     }
     left_flight(target, ack.size_bytes);
     tick(target);
+}
+
+void resync_runner::equal_blocks_received(peer_volume& target, const wire::rs_equal_blocks& equal) {
+    const peer_request* const asked =
+        peer_requests::find_asked(target, equal.sector, peer_request::kind::resync_request);
+    const bool spoiled = asked != nullptr && asked->failed;
+    if (!is_sync_target(target.state.connection) ||
+        !give_back_asked(target, equal.sector, equal.size_bytes)) {
+        return;
+    }
+    if (target.own.disk != nullptr && !spoiled) {
+        clear_equal(target, equal);
+        target.run.same_checksum_bits += count_of(equal);
+        if (2 * count_of(equal) >= blocks_in(equal.size_bytes)) {
+            target.run.ranges.matched();
+        }
+    }
+    target.pace.not_transferred(equal.size_bytes / 512);
+    left_flight(target, equal.size_bytes);
+    tick(target);
+}
+
+void resync_runner::clear_equal(peer_volume& target, const wire::rs_equal_blocks& equal) {
+    const std::size_t blocks = blocks_in(equal.size_bytes);
+    for (std::size_t first = 0, end = 0; first < blocks; first = ++end) {
+        while (end < blocks && equal.has(end)) {
+            ++end;
+        }
+        target.clear_marks(equal.sector + first * bitmap::sectors_per_bit,
+                           (end - first) * bitmap::sectors_per_bit);
+    }
 }
 
 void resync_runner::refused(peer_volume& target, const wire::block_ack& ack, bool cancelled) {
