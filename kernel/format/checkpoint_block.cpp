@@ -1,5 +1,6 @@
 #include "kernel/format/checkpoint_block.hpp"
 
+#include <algorithm>
 #include <numeric>
 
 #include "kernel/base/check.hpp"
@@ -54,6 +55,15 @@ checkpoint_block take_tables(table_places at, const_byte_span block) {
     return value;
 }
 
+constexpr std::size_t scalars_at = sector_bytes + peers_max * sizeof(std::uint64_t);
+
+void each_scalar(auto& value, auto use) {
+    use(value.valid_for[0]);
+    use(value.valid_for[1]);
+    use(value.remote_log_id);
+    use(value.remote_log_peers);
+}
+
 // The raw CRC of such a sector is zero, as that of an empty one.
 void append_own_crc(byte_span sector) {
     const std::uint32_t crc = crc32c_update(0, sector.first(sector_bytes - 4));
@@ -70,11 +80,17 @@ void encode(const checkpoint_block& value, byte_span block) {
         return;
     }
     put_tables(value, in_log_block, block);
+    std::uint64_t sum =
+        std::accumulate(value.bitmap_times.begin(), value.bitmap_times.end(), std::uint64_t{0});
+    byte_writer scalars(block.subspan(scalars_at));
+    each_scalar(value, [&](auto field) {
+        scalars.put(field);
+        sum += field;
+    });
     append_own_crc(block.subspan(sector_bytes, sector_bytes));
     byte_writer head(block.subspan(signature_at));
     head.put(block_signature);
-    head.put(static_cast<std::uint16_t>(
-        std::accumulate(value.bitmap_times.begin(), value.bitmap_times.end(), std::uint64_t{0})));
+    head.put(static_cast<std::uint16_t>(sum));
     head.put(std::uint32_t{0});
     store_big(block.data() + block_crc_at, crc32c_update(0, block));
     LOCKSTEP_CHECK(decode_checkpoint_block(block) == value);
@@ -84,7 +100,20 @@ checkpoint_block decode_checkpoint_block(const_byte_span block) {
     const al_block found = decode_al_block(block);
     const bool is_ours =
         found.valid && found.type == al_type_initialized && found.number >> 16U == block_signature;
-    return is_ours ? take_tables(in_log_block, block) : checkpoint_block{};
+    if (!is_ours) {
+        return {};
+    }
+    checkpoint_block value = take_tables(in_log_block, block);
+    byte_reader scalars(block.subspan(scalars_at));
+    each_scalar(value, [&]<class Field>(Field& field) { field = scalars.take<Field>(); });
+    return value;
+}
+
+checkpoint_block checkpoint_block::checked_against(std::uint64_t current_uuid) const {
+    // Bit 0 tells the role.
+    const bool holds = std::ranges::any_of(
+        valid_for, [current_uuid](std::uint64_t each) { return each >> 1U == current_uuid >> 1U; });
+    return holds ? *this : checkpoint_block{counters, bitmap_times};
 }
 
 checkpoint_block checkpoints_in_padding(const_byte_span superblock_bytes) {

@@ -2,12 +2,13 @@
 // leaves out of the ring of transactions. The superblock has no room for them, because libblkid
 // recognizes it only while its padding is zero.
 //
-//   sector 0   log magic | "L1", sum of the times u16 | CRC | "initialized" | 0 u16 | counters
-//   sector 1   31 x bitmap time u64 | zeros | raw CRC-32C of this sector, little-endian
+//   sector 0   log magic | "L1", sum of sector 1 u16 | CRC | "initialized" | 0 u16 | counters
+//   sector 1   31 x bitmap time u64 | 2 UUIDs u64 | remote log: id u64, peers u32 | zeros | raw
+//   CRC-32C of this sector, little-endian
 //
 // DRBD ignores an initialized block. Sector 1 adds nothing to the CRC of the block, so the block
 // stays valid even if a write of it is torn. The sum is never read: it makes blocks with different
-// times differ for a resync or a verify by CRC-32C, where old metadata have become data.
+// second sectors differ for a resync or a verify by CRC-32C, where old metadata have become data.
 // A program that does not know the block overwrites it, and all values are then unknown.
 #pragma once
 
@@ -33,6 +34,19 @@ struct checkpoint_block {
     checkpoint_table counters = {};
     // When this disk went on without that peer, in seconds since 1970. Only reports use it.
     std::array<std::uint64_t, peers_max> bitmap_times = {};
+
+    // What follows holds only while the superblock has one of these as its current UUID, because
+    // DRBD may use the disk and leave this block as it is. The block is stored before the
+    // superblock, so it names the present UUID and the next one.
+    std::array<std::uint64_t, 2> valid_for = {};
+    // Each of these peers, by the index of its bitmap, has logged under that id where a crash would
+    // leave this disk different from its own (kernel/replica/core/peer/remote_log.hpp).
+    std::uint64_t remote_log_id = 0;
+    std::uint32_t remote_log_peers = 0;
+
+    bool depends_on_uuid() const { return remote_log_peers != 0; }
+    // Without the values that do not hold for a superblock with this current UUID.
+    checkpoint_block checked_against(std::uint64_t current_uuid) const;
 
     bool operator==(const checkpoint_block&) const = default;
 };

@@ -135,4 +135,39 @@ result<rs_equal_blocks> decode(command code, const_byte_span payload, const prot
         .map([&value] { return value; });
 }
 
+std::size_t encoded_bytes(const remote_log_order&, const protocol& rules) {
+    return fixed_bytes(command::remote_log_order, rules);
+}
+
+void encode(byte_writer& to, const remote_log_order& value, const protocol&) {
+    put_each(to, value.id, value.extents, value.number);
+}
+
+template <>
+result<remote_log_order> decode(command code, const_byte_span payload, const protocol& rules) {
+    remote_log_order value;
+    return take_each(code, payload, rules, value.id, value.extents, value.number)
+        .and_then([&value] {
+            return value.extents <= remote_log_extents_max
+                       ? result<>{}
+                       : fail(fmt::format("REMOTE_LOG_ORDER: {} extents, expected at most {}",
+                                          value.extents, remote_log_extents_max));
+        })
+        .map([&value] { return value; });
+}
+
+std::size_t encoded_bytes(const remote_log_receipt&, const protocol& rules) {
+    return fixed_bytes(command::remote_log_receipt, rules);
+}
+
+void encode(byte_writer& to, const remote_log_receipt& value, const protocol&) {
+    put_each(to, value.number);
+}
+
+template <>
+result<remote_log_receipt> decode(command code, const_byte_span payload, const protocol& rules) {
+    remote_log_receipt value;
+    return take_each(code, payload, rules, value.number).map([&value] { return value; });
+}
+
 } // namespace lockstep::wire

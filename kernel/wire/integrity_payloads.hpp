@@ -115,4 +115,36 @@ void encode(byte_writer& to, const rs_equal_blocks& value, const protocol& rules
 template <>
 result<rs_equal_blocks> decode(command code, const_byte_span payload, const protocol& rules);
 
+// See kernel/replica/core/peer/remote_log.hpp.
+struct remote_log_order {
+    std::uint64_t id = 0; // 0 ends the log
+    // Not 0: a new log begins with so many recent extents, and the next write has `number` + 1.
+    // Else the writes up to `number` are to be forgotten.
+    std::uint32_t extents = 0;
+    std::uint64_t number = 0;
+
+    bool operator==(const remote_log_order&) const = default;
+};
+inline constexpr std::uint32_t remote_log_extents_max = 256;
+
+std::size_t encoded_bytes(const remote_log_order& value, const protocol& rules);
+void encode(byte_writer& to, const remote_log_order& value, const protocol& rules);
+template <>
+result<remote_log_order> decode(command code, const_byte_span payload, const protocol& rules);
+
+// REMOTE_LOG_RANGES has the header of DATA, with the id of the log as its block id. Its data are
+// u64 entries: the first 4 KiB block above these bits, and the number of blocks in them.
+inline constexpr unsigned remote_log_count_bits = 12;
+
+struct remote_log_receipt {
+    std::uint64_t number = 0; // of the last write that is logged
+
+    bool operator==(const remote_log_receipt&) const = default;
+};
+
+std::size_t encoded_bytes(const remote_log_receipt& value, const protocol& rules);
+void encode(byte_writer& to, const remote_log_receipt& value, const protocol& rules);
+template <>
+result<remote_log_receipt> decode(command code, const_byte_span payload, const protocol& rules);
+
 } // namespace lockstep::wire

@@ -140,6 +140,9 @@ constexpr std::array rows{
     row{c::use_notice, "USE_NOTICE", place::data, 19, tail::none, with_integrity},
     row{c::rs_compare_request, "RS_COMPARE_REQUEST", place::data, 24, tail::data, with_integrity},
     row{c::rs_equal_blocks, "RS_EQUAL_BLOCKS", place::meta, 44, tail::none, with_integrity},
+    row{c::remote_log_order, "REMOTE_LOG_ORDER", place::data, 20, tail::none, with_integrity},
+    row{c::remote_log_receipt, "REMOTE_LOG_RECEIPT", place::meta, 8, tail::none, with_integrity},
+    row{c::remote_log_ranges, "REMOTE_LOG_RANGES", place::data, 24, tail::data, with_integrity},
     row{c::initial_meta, "INITIAL_META", place::fresh, 0},
     row{c::initial_data, "INITIAL_DATA", place::fresh, 0},
     row{c::connection_features, "CONNECTION_FEATURES", place::data, 72},
@@ -287,7 +290,8 @@ bool carries_blocks(command code) {
 }
 
 bool carries_data(command code) {
-    return carries_blocks(code) || code == command::rs_compare_request;
+    return carries_blocks(code) || code == command::rs_compare_request ||
+           code == command::remote_log_ranges;
 }
 
 std::uint32_t fixed_bytes(command code, const protocol& rules) {

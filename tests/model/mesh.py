@@ -18,16 +18,20 @@ THREE = {"NODES": 3, "DISKS": 7, "FOUNDERS": 7}
 TIE = {"NODES": 3, "DISKS": 3, "FOUNDERS": 7}
 TIE_AND_DISK = {"NODES": 4, "DISKS": 11, "FOUNDERS": 7}
 FORWARDING = {"MODEL": "forwarding"}
+REMOTE_LOG = {"MODEL": "remote_log"}
 
 RULES = {"MAJORITY": THREE, "NEW_GENERATION": THREE, "TWO_GENERATIONS": THREE, "READ_LEASE": THREE,
          "LEASE_WAIT": THREE, "RESTART_WAIT": THREE, "NO_VOTE_WITHOUT_DISK": THREE, "TIE_BREAKER_LEARNS": TIE,
          "SOLE_AFTER_COMMIT": TIE, "SOLE_ENDS": TIE, "VOTER_SET": TIE_AND_DISK, "JOINT_QUORUM": TIE_AND_DISK,
          "TWO_AFTER_LOSS": THREE, "TIE_BREAKER_LAST": TIE_AND_DISK, "SOLE_NEEDS_PRIMARY": TIE,
-         "DURABLE_REPLY": FORWARDING, "GRANT_WAITS": FORWARDING, "DEMOTION_DRAINS": FORWARDING}
+         "DURABLE_REPLY": FORWARDING, "GRANT_WAITS": FORWARDING, "DEMOTION_DRAINS": FORWARDING,
+         "WAIT_FOR_RECEIPT": REMOTE_LOG, "FLUSH_BEFORE_FORGET": REMOTE_LOG, "FLUSH_BEFORE_NAMING": REMOTE_LOG,
+         "UNNAME_BEFORE_ALONE": REMOTE_LOG, "LOG_RECENT_EXTENT": REMOTE_LOG, "DROP_AT_LATER_WRITE": REMOTE_LOG}
 SEARCHES = [("three disks", THREE, 3), ("two disks and a tie-breaker", TIE, 4), ("two Primaries", FORWARDING, 6),
             ("those and a new disk", TIE_AND_DISK, 2),
             ("those and a new tie-breaker", {"NODES": 4, "DISKS": 3, "FOUNDERS": 7}, 2),
-            ("three disks and a new one", {"NODES": 4, "DISKS": 15, "FOUNDERS": 7}, 2)]
+            ("three disks and a new one", {"NODES": 4, "DISKS": 15, "FOUNDERS": 7}, 2),
+            ("a remote activity log", REMOTE_LOG, 2)]
 
 
 def search(settings: dict, *options: str) -> tuple[int, str]:
@@ -54,8 +58,9 @@ def check() -> int:
     tap = Tap(len(RULES) + len(SEARCHES))
     for rule in RULES:
         story = counterexample(rule)
-        found = ends_in(story, STALE)
-        tap.result(f"without {rule}: {STALE}", found, "" if found else story)
+        violation = "the disks may differ outside the log" if RULES[rule] is REMOTE_LOG else STALE
+        found = ends_in(story, violation)
+        tap.result(f"without {rule}: {violation}", found, "" if found else story)
     for name, shape, faults in SEARCHES:
         states, problem = search({**shape, "FAULTS": faults, "WITHOUT": 0}, "-O1")
         tap.result(f"{name}, any {faults} faults", not problem, f"{states} states\n{problem}")

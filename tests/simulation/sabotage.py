@@ -276,6 +276,12 @@ RULES = [
     ("an unchanged generation begins with an empty activity log",
      "kernel/replica/core/disk/local_disk_intent.cpp", None, "simulation_administration",
      "        log->evict_idle();\n", ""),
+    ("remote log: a local write waits until the peer has logged it",
+     "kernel/replica/core/application/write_path.cpp", 8100015, ["--mesh", "--wide", "--large"],
+     "may_start ? target.disk->submit(out)", "true ? target.disk->submit(out)"),
+    ("remote log: the peer forgets a write only when this disk is flushed",
+     "kernel/replica/core/peer/remote_log.cpp", 8100018, ["--mesh", "--wide", "--large"],
+     "flush_ticket_ = own.disk->request_flush();", "flush_ended();"),
 ]
 
 

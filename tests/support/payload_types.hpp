@@ -141,10 +141,15 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::forward_reply>{});
     case rs_equal_blocks:
         return visit(payload_type<wire::rs_equal_blocks>{});
+    case remote_log_order:
+        return visit(payload_type<wire::remote_log_order>{});
+    case remote_log_receipt:
+        return visit(payload_type<wire::remote_log_receipt>{});
     case use_notice:
         return visit(payload_type<wire::use_notice>{});
     case forward_data:
     case scrub_data:
+    case remote_log_ranges:
     case rs_compare_request:
     case security_notice:
         return visit(payload_type<wire::data_header>{});

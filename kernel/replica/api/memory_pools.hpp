@@ -23,6 +23,15 @@ struct write_intent_policy {
     std::uint32_t burst_misses = 64;
 };
 
+// See core/peer/remote_log.hpp. A crash leaves the recent extents to be compared, and the writes
+// since the last flush but one.
+struct remote_log_policy {
+    std::uint32_t extents = 47; // a prime, so that strided writes use all of them
+    // The local disk is flushed after so many writes, or sectors.
+    std::uint32_t flush_writes = 8192;
+    std::uint64_t flush_sectors = 128 << 11;
+};
+
 struct memory_pools {
     buffer_pool& peer; // payloads received from the peer, resync and verify
     // Parts of the application's requests under way; what is beyond waits in its front end.
@@ -36,6 +45,7 @@ struct memory_pools {
     // So many of the 32,768 blocks of a region must be marked for range_checksums.hpp.
     std::uint32_t checksum_blocks_min = 16384;
     std::uint8_t commit_pattern = default_commit_pattern;
+    remote_log_policy remote_log{};
 };
 
 } // namespace lockstep::replica

@@ -51,6 +51,9 @@ struct peer_half : list_hook<in_epoch> {
     bool counted_in_flight = false; // see congestion
     instant sent_at = 0;
     std::uint64_t position = 0; // see peer_acks
+    // In the peer's remote log: this write, and the one whose receipt it needs. 0: not logged.
+    std::uint64_t log_number = 0;
+    std::uint64_t awaited_receipt = 0;
 
     bool under_way() const { return net == net_part::queued || net == net_part::sent; }
     bool is_awaited(io_request::operation op) const {

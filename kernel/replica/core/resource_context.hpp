@@ -68,6 +68,10 @@ public:
     // Runs `action` at the end of the event.
     void defer(std::function<void()> action) { deferred_.push_back(std::move(action)); }
     void run_deferred();
+    // The event does not end before each volume has been settled once more.
+    void settle_again() {
+        defer([] {});
+    }
 
     // No request of the application is taken any more: the last ones end, to become Secondary.
     bool demoting() const { return demotions > 0; }

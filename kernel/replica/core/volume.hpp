@@ -87,6 +87,8 @@ struct volume {
     intrusive_list<app_request, in_waiting> waiting_log;  // for a transaction
     intrusive_list<app_request, in_waiting> waiting_slot; // for room in the activity log
     intrusive_list<app_request, in_waiting> waiting_data; // for any good copy (suspended)
+    // These are sent, and count as submitted to the local disk.
+    intrusive_list<app_request, in_waiting> waiting_remote_log;
     intrusive_list<peer_request, in_waiting> peer_waiting_overlap;
     intrusive_list<peer_request, in_waiting> peer_waiting_log;
     intrusive_list<peer_request, in_waiting> reads_waiting; // the peer's, without a buffer

@@ -89,6 +89,9 @@ bool machinery::idle() const {
 
 void machinery::wait_idle(bool may_wait, std::function<void(bool)> done) {
     hurry_peers();
+    for (peer* remote : peers) {
+        remote->each_volume([](peer_volume& each) { each.remote_log.release_writes(); });
+    }
     waiting_idle_.push_back(std::move(done));
     if (!idle() && !may_wait) {
         answer_idle(false);
@@ -106,6 +109,12 @@ void machinery::answer_idle(bool reached) {
 
 // What was noted in the volume during the event.
 void machinery::settle(volume& target) {
+    for (peer_volume* each : target.at) {
+        each->remote_log.settle();
+        each->held_log.settle();
+        each->crash_marks.settle();
+    }
+    writes.retry_remote_log(target);
     if (std::exchange(target.check_gate, false)) {
         writes.check_gate(target);
     }
@@ -128,6 +137,9 @@ void machinery::settle(volume& target) {
     }
     if (std::exchange(target.retry_pump, false)) {
         writes.pump(target);
+    }
+    if (target.disk != nullptr) {
+        target.disk->settle();
     }
 }
 

@@ -180,6 +180,81 @@ void the_resync_after_a_crash_copies_only_what_differs(void**) {
                 it.nodes[1]->data_disk(0).snapshot()[3 << 8]);
 }
 
+// The remote log covers three extents and at most 32 writes.
+struct logged_volume : large_volume {
+    static constexpr std::uint64_t logged_kib = 3 * 4096 + 33 * 4;
+
+    explicit logged_volume(mesh_settings given)
+        : large_volume((given.each.remote_log = {3, 16}, given)) {
+        write_scattered(4);
+        write_scattered(4);
+    }
+    void submit_scattered() {
+        for (std::uint64_t count = 0; count < 8; ++count) {
+            submit(0, 0, operation::write, count * 56 * mib + 64, 8, true);
+        }
+        run_for(milliseconds(1));
+    }
+    // What the node reads, and what it receives, until all are in sync again.
+    std::uint64_t resync_kib(unsigned id) {
+        adjust(id);
+        cut_off(id, false);
+        assert_true(run_until([this] { return is_in_sync(); }, seconds(60)));
+        const std::uint64_t kib = std::max(volume(id).read_kib, received_kib(id));
+        all_equal();
+        return kib;
+    }
+};
+
+template <unsigned Disks>
+void a_peer_that_kept_running_narrows_the_resync_after_a_crash(void**) {
+    for (const bool is_killed : {false, true}) {
+        logged_volume it(large(Disks));
+        it.submit_scattered();
+        it.models[0].forget_unflushed();
+        is_killed ? it.nodes[0]->kill() : it.nodes[0]->crash(true);
+        it.calm_down();
+        assert_done(it.promote(1));
+        assert_in_range(it.resync_kib(0), 4, logged_volume::logged_kib);
+    }
+}
+
+void the_primary_narrows_the_resync_of_a_crashed_secondary(void**) {
+    logged_volume it(large(3));
+    it.submit_scattered();
+    it.kill(2);
+    assert_in_range(it.resync_kib(2), 4, 8 * 4 + 4 + 4);
+}
+
+void a_primary_that_is_frozen_and_then_fenced_keeps_its_remote_log(void**) {
+    logged_volume it(large(3));
+    it.cut_off(0, true);
+    it.submit_scattered();
+    it.run_for(seconds(20));
+    assert_true(it.nodes[0]->status().suspended);
+    it.kill(0);
+    assert_done(it.promote(1));
+    assert_in_range(it.resync_kib(0), 4, logged_volume::logged_kib);
+}
+
+void the_marks_count_if_the_peer_has_restarted_too(void**) {
+    logged_volume it(large(2));
+    it.models[0].forget_unflushed();
+    it.nodes[0]->crash(true);
+    it.kill(1);
+    it.adjust(1);
+    assert_true(it.resync_kib(0) >= 4 * region_kib);
+}
+
+void the_marks_count_if_the_primary_has_written_alone(void**) {
+    logged_volume it(large(2));
+    it.cut_off(0, true);
+    it.run_for(seconds(20));
+    it.write_scattered(4);
+    it.nodes[0]->kill();
+    assert_true(it.resync_kib(0) >= 4 * region_kib);
+}
+
 void a_block_that_the_target_cannot_read_is_copied(void**) {
     large_volume it(large(3));
     it.write_at(0);
@@ -270,6 +345,12 @@ int main() {
         cmocka_unit_test(sequential_writes_and_a_chosen_al_extents_mark_no_region),
         cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<2>),
         cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<3>),
+        cmocka_unit_test(a_peer_that_kept_running_narrows_the_resync_after_a_crash<2>),
+        cmocka_unit_test(a_peer_that_kept_running_narrows_the_resync_after_a_crash<3>),
+        cmocka_unit_test(the_primary_narrows_the_resync_of_a_crashed_secondary),
+        cmocka_unit_test(a_primary_that_is_frozen_and_then_fenced_keeps_its_remote_log),
+        cmocka_unit_test(the_marks_count_if_the_peer_has_restarted_too),
+        cmocka_unit_test(the_marks_count_if_the_primary_has_written_alone),
         cmocka_unit_test(a_block_that_the_target_cannot_read_is_copied),
         cmocka_unit_test(zeroes_cross_the_link_as_ranges),
         cmocka_unit_test(a_resync_takes_the_idle_time_and_a_share_of_the_rest),

@@ -73,8 +73,8 @@ void node::start_engine() {
         name(), *this,
         replica::memory_pools{*peer_pool_, application_requests_max, peer_requests_max,
                               replica::pool_filling::as_needed, settings_.log_slots_max,
-                              write_intent, settings_.checksum_blocks_min,
-                              settings_.commit_pattern},
+                              write_intent, settings_.checksum_blocks_min, settings_.commit_pattern,
+                              settings_.remote_log},
         settings_.resource, settings_.read_lease_ms);
     if (net_ == nullptr) {
         resource_->set_node_id(side_);

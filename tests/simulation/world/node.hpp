@@ -45,12 +45,14 @@ struct node_settings {
 
     std::uint32_t checksum_blocks_min = 16384;
     std::uint8_t commit_pattern = replica::default_commit_pattern;
+    replica::remote_log_policy remote_log;
 
     // For --large: a small device behaves like one that is much larger than the activity log.
     void act_large(random_source& random) {
         disk.al_extents = options::disk_options{}.al_extents;
         log_slots_max = 2;
         checksum_blocks_min = 1;
+        remote_log = {1, 4};
         write_intent = {1, replica::milliseconds(random.between(1, random.percent(50) ? 20 : 900))};
     }
 };

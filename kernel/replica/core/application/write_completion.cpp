@@ -63,6 +63,7 @@ void write_path::begin_again(app_request& write) {
         half.net = net_part::none;
         half.net_done = true;
         half.lacks_it = false;
+        half.log_number = half.awaited_receipt = 0;
     }
     write.disk_was_lost = false;
     write.is_void = false;

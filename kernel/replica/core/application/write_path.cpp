@@ -265,7 +265,27 @@ void write_path::submit_local(app_request& request) {
     }
     ++target.counters.local_pending;
     request.on_disk = true;
-    target.disk->submit(out);
+    bool may_start = true;
+    for (peer_volume* each : target.at) {
+        may_start &= !request.is_write() || each->remote_log.admit(request);
+    }
+    may_start ? target.disk->submit(out) : target.waiting_remote_log.push_back(request);
+}
+
+void write_path::retry_remote_log(volume& target) {
+    while (app_request* write = target.waiting_remote_log.front()) {
+        if (!target.has_disk()) {
+            target.waiting_remote_log.remove(*write);
+            finish_local(*write, EIO);
+        } else if (std::ranges::all_of(target.at, [write](const peer_volume* each) {
+                       return each->remote_log.covers(*write);
+                   })) {
+            target.waiting_remote_log.remove(*write);
+            target.disk->submit(write->disk);
+        } else {
+            return;
+        }
+    }
 }
 
 } // namespace lockstep::replica

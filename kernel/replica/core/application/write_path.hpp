@@ -30,6 +30,7 @@ public:
     void check_gate(volume& target);
     void retry_overlaps(volume& target);
     void retry_slots(volume& target);
+    void retry_remote_log(volume& target);
     void retry_waiting_data(volume& target);
     // Begins what has been submitted, as far as that is possible now.
     void pump(volume& target);

@@ -94,6 +94,7 @@ void write_path::end_waiting(volume& target, int error) {
 }
 
 void write_path::disk_given_up(volume& target) {
+    retry_remote_log(target);
     // Whoever waits for the activity log of that disk goes on without it.
     intrusive_list<app_request, in_waiting> waiting;
     waiting.append(target.waiting_log);

@@ -106,6 +106,7 @@ public:
     }
     // Writes that hold the extent, waiting ones included.
     std::uint32_t references(std::uint32_t extent) const;
+    std::uint32_t occupied() const { return slots() - free_.count; }
     // Extents with references.
     std::uint32_t used() const { return used_; }
     // What an apply-al would find after a crash now: calls visit(extent) for each committed slot.

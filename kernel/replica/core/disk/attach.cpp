@@ -34,6 +34,18 @@ error unreadable(int errno_value, const char* what) {
     return why;
 }
 
+// The remote logs count for this attach only, and the block is stored without them.
+void take_remote_logs(volume& target, bool may_count) {
+    format::checkpoint_block& block = target.disk->checkpoint_block;
+    const std::uint64_t id = std::exchange(block.remote_log_id, 0);
+    const std::uint32_t peers = std::exchange(block.remote_log_peers, 0);
+    for (peer_volume* each : target.at) {
+        const bool is_named = may_count && target.disk->keeps_bitmap(each->peer.id) &&
+                              (peers >> target.disk->checkpoint_index(each->peer.id) & 1U) != 0;
+        each->crash_marks.bitmap_loaded(is_named ? id : 0);
+    }
+}
+
 } // namespace
 
 template <void (disk_management::*Done)(volume&, int)>
@@ -92,6 +104,8 @@ void disk_management::attach(volume& target, const disk_properties& properties,
     target.flushed_last = false;
     for (peer_volume* each : target.at) {
         each->checkpoints.is_repaired = false;
+        each->remote_log.disk_attaches();
+        each->held_log.invalidate();
     }
     target.attaching = std::make_unique<attach_job>();
     target.attaching->done = std::move(done);
@@ -255,6 +269,7 @@ void disk_management::bitmap_loaded(volume& target) {
     }
     target.crashed_primary = job.judged.crashed_primary;
     target.was_degraded = job.judged.was_degraded;
+    take_remote_logs(target, !job.layout_changed && own.super.has(format::md_flag::consistent));
     context_.plane->disks.bitmap_loaded(target);
     context_.log(log_level::info, target,
                  fmt::format("{} KB ({} bits) marked out-of-sync by on disk bit-map.",

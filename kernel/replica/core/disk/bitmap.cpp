@@ -151,6 +151,9 @@ std::uint64_t bitmap::change_in_page(std::uint64_t first, std::uint64_t end) {
 
 template <bool Set>
 std::uint64_t bitmap::change(std::uint64_t first, std::uint64_t end) {
+    if (Set && tracked_ != nullptr) {
+        tracked_->change<true>(first, end);
+    }
     std::uint64_t changed = 0;
     while (first < end) {
         const std::uint64_t part = std::min(end, (page_of_bit(first) + 1) * bits_per_page);
@@ -259,6 +262,7 @@ bool bitmap::merge_words(std::uint64_t first_word, const_byte_span little_endian
         count > words() - first_word) {
         return false;
     }
+    stop_tracking();
     for (std::uint64_t at = 0; at < count;) {
         const std::uint64_t page = (first_word + at) / words_per_page;
         const std::uint64_t end = std::min(count, (page + 1) * words_per_page - first_word);
@@ -367,6 +371,22 @@ void bitmap::mark_page_cleared(std::uint64_t page) {
 void bitmap::mark_all_dirty() {
     for (std::uint64_t page = 0; page < pages_; ++page) {
         mark_page_dirty(page);
+    }
+}
+
+void bitmap::track_sets() {
+    tracked_ = std::make_unique<bitmap>();
+    if (!tracked_->resize(device_sectors_, fill::clear)) {
+        stop_tracking();
+    }
+}
+
+void bitmap::clear_untracked() {
+    const std::unique_ptr<bitmap> kept = std::move(tracked_);
+    for (std::uint64_t first = kept->find_next_clear(0); first != none;) {
+        const std::uint64_t end = std::min(kept->find_next_set(first), bits_);
+        change<false>(first, end);
+        first = kept->find_next_clear(end);
     }
 }
 

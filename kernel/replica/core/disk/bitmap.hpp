@@ -6,8 +6,8 @@
 // bits, and two summaries tell which pages have any and which are full, so that walking a sparse
 // bitmap costs next to nothing however large the device is.
 //
-// Memory comes from resize() alone, zeroed lazily by the C library: a 16 TiB device (512 MiB of
-// bits) is attached without touching it. Everything else allocates nothing.
+// Memory comes from resize() and track_sets(), zeroed lazily by the C library: a 16 TiB device (512
+// MiB of bits) is attached without touching it. Everything else allocates nothing.
 #pragma once
 
 #include <bit>
@@ -117,6 +117,16 @@ public:
     // dirty, and of when bits were cleared.
     void store_with(bitmap& other) { stored_with_ = &other; }
 
+    // From now on the bitmap remembers each bit that is set, even if it was set already. A resize,
+    // merge_words() and a lack of memory end that.
+    void track_sets();
+    bool tracks_sets() const { return tracked_ != nullptr; }
+    void stop_tracking() { tracked_.reset(); }
+    // These two need tracks_sets(). The second clears all bits that were neither set since, nor
+    // kept by the first, and ends the tracking.
+    void keep_run(std::uint64_t bit, std::uint64_t count) { tracked_->set_run(bit, count); }
+    void clear_untracked();
+
     // Every count and summary agrees with the words. Walks everything: for tests.
     bool consistent() const;
 
@@ -146,6 +156,7 @@ private:
     std::uint64_t clipped_end(std::uint64_t first, std::uint64_t count) const;
 
     bitmap* stored_with_ = nullptr;
+    std::unique_ptr<bitmap> tracked_;
     std::uint64_t device_sectors_ = 0;
     std::uint64_t bits_ = 0;
     std::uint64_t pages_ = 0;

@@ -23,6 +23,10 @@ void disk_management::io_error(volume& target, failed_operation what, std::uint6
     if (target.disk == nullptr || target.state.disk <= disk::failed) {
         return; // a consequence of the first error
     }
+    for (peer_volume* each : target.at) {
+        each->remote_log.end();
+        each->held_log.invalidate();
+    }
     constexpr std::array names{"READ", "WRITE", "FLUSH"};
     context_.log(log_level::error, target,
                  fmt::format("local {} IO error at sector {}: {}",

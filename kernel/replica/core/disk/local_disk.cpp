@@ -164,6 +164,28 @@ void local_disk::flush_last(on_stored done) {
     });
 }
 
+std::uint64_t local_disk::request_flush() {
+    return flushes_wanted_ = flushes_begun_ + 1;
+}
+
+void local_disk::requested_flush_ended(int error) {
+    if (error == 0) {
+        flushes_done_ = flushes_begun_;
+    } else if (!abandoned_) {
+        disks_.io_error(owner_, disk_management::failed_operation::flush, 0, error);
+    }
+}
+
+void local_disk::settle() {
+    if (flushes_wanted_ > flushes_begun_ && !requested_flush_.under_way()) {
+        ++flushes_begun_;
+        flush_data(requested_flush_, call<&local_disk::requested_flush_ended>);
+    }
+    if (block_is_wanted_) {
+        write_wanted_checkpoint_block();
+    }
+}
+
 void local_disk::wipe_block(std::uint64_t offset, on_stored done) {
     wipe_done_ = std::move(done);
     std::memset(log_buffer_, 0, format::block_bytes);
@@ -219,6 +241,7 @@ void local_disk::loaded(const format::pair_superblock& found) {
     kept_.front().index = found.bitmap_index();
     super = found.found();
     stored_flags_ = super.flags;
+    stored_uuid_ = super.uuids.current;
     if (found.bitmaps() > 1) {
         allocate_buffers();
     }
@@ -272,6 +295,7 @@ void local_disk::write_ahead(const format::superblock& value, on_stored done) {
     LOCKSTEP_CHECK(!super_writing_);
     super_writing_ = true;
     writing_flags_ = value.flags;
+    writing_uuid_ = value.uuids.current;
     bitmap_held_ = true;
     super_served_.push_back([this, done = std::move(done)](bool stored) {
         done(stored);
@@ -325,8 +349,12 @@ void local_disk::write_superblock_now() {
         write_superblock(); // what was marked until then is stored first
         return;
     }
+    for (peer_volume* each : owner_.at) {
+        each->remote_log.check();
+    }
     super_dirty_ = false;
     writing_flags_ = super.flags;
+    writing_uuid_ = super.uuids.current;
     std::ranges::move(std::exchange(super_waiting_, {}), std::back_inserter(super_served_));
     on_disk_.update_bitmap_times(super, context_.world.unix_time(), checkpoint_block);
     stage_checkpoints(checkpoint_block);
@@ -360,6 +388,9 @@ void local_disk::superblock_flushed(int error) {
         write_checkpoint_block(super_request_, [](disk_request& done, int result) {
             auto& self = *static_cast<local_disk*>(done.owner);
             self.checkpoints_due_ = result != 0;
+            if (result == 0) {
+                self.stored_remote_log_peers_ = self.staged_checkpoints_.remote_log_peers;
+            }
             self.superblock_flushed(result);
         });
         return;
@@ -387,6 +418,7 @@ void local_disk::superblock_written(int error) {
     super_writing_ = false;
     if (error == 0) {
         stored_flags_ = writing_flags_;
+        stored_uuid_ = writing_uuid_;
         owner_.retry_data |= says_primary() && !abandoned_;
     }
     auto served = std::move(super_served_);
@@ -403,52 +435,6 @@ void local_disk::superblock_written(int error) {
     if (super_dirty_ && !super_writing_ && !abandoned_ && !super_held_) {
         write_superblock();
     }
-}
-
-// --- checkpoints ---
-
-std::uint64_t local_disk::checkpoint_block_offset() const {
-    return layout.activity_log_offset +
-           format::checkpoint_block_index(layout.striping) * format::block_bytes;
-}
-
-void local_disk::checkpoints_loaded(const_byte_span superblock, const_byte_span last_log_block) {
-    checkpoint_block = format::stored_checkpoints(superblock, last_log_block);
-    staged_checkpoints_ = format::decode_checkpoint_block(last_log_block);
-}
-
-void local_disk::stage_checkpoints(const format::checkpoint_block& value) {
-    checkpoints_due_ |= value != staged_checkpoints_;
-    staged_checkpoints_ = value;
-    format::encode(value, {checkpoint_buffer_, format::block_bytes});
-}
-
-void local_disk::write_checkpoint_block(disk_request& request,
-                                        void (*finished)(disk_request&, int)) {
-    write_metadata(request, checkpoint_block_offset(), {checkpoint_buffer_, format::block_bytes},
-                   finished);
-}
-
-void local_disk::store_checkpoints(const format::checkpoint_table& next) {
-    LOCKSTEP_CHECK(!superblock_dirty() && !storing_checkpoints());
-    stage_checkpoints({next, checkpoint_block.bitmap_times});
-    write_checkpoint_block(checkpoint_request_, call<&local_disk::checkpoints_written>);
-}
-
-// No request depends on this write, so an error does not detach the disk.
-void local_disk::checkpoints_written(int error) {
-    if (abandoned_) {
-        return;
-    }
-    checkpoints_due_ = error != 0;
-    for (std::size_t index = 0; error == 0 && index < format::peers_max; ++index) {
-        checkpoint_block.counters.at(index).own = staged_checkpoints_.counters.at(index).own;
-    }
-    was_written |= error != 0;
-    if (std::exchange(super_due_, false)) {
-        write_superblock_now();
-    }
-    error == 0 ? checkpoints_.stored(owner_) : checkpoints_.schedule();
 }
 
 // --- bitmap ---

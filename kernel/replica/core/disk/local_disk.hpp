@@ -105,6 +105,10 @@ public:
     // Writes one block without a flush; the superblock must be clean. `checkpoint_block` gets the
     // new counters only when they are durable.
     void store_checkpoints(const format::checkpoint_table& next);
+    // Stores `checkpoint_block` soon, even while the superblock waits. An error detaches the disk.
+    void store_checkpoint_block();
+    // The peers that the block on disk may name.
+    std::uint32_t stored_remote_log_peers() const { return stored_remote_log_peers_; }
     bool was_written = false; // the data, since checkpoints last looked
 
     // --- bitmap ---
@@ -171,6 +175,12 @@ public:
     void abandon();
     // Makes durable what was written; `done` hears whether that worked.
     void flush_last(on_stored done);
+    // Flushes the data device at the end of this event, or after the flush that is under way.
+    // Returns a ticket, which is never 0. An error is handled as one of an application's flush.
+    std::uint64_t request_flush();
+    bool has_flushed(std::uint64_t ticket) const { return flushes_done_ >= ticket; }
+    // Starts what those two have asked for. It is called at the end of each event.
+    void settle();
     // Overwrites a block of the metadata device; nobody else does meanwhile.
     void wipe_block(std::uint64_t offset, on_stored done);
     // An attach that was given up: its buffer may still be written to.
@@ -209,9 +219,11 @@ private:
     void superblock_flushed(int error);
     void write_superblock_before(std::uint32_t end);
     void superblock_written(int error);
-    void stage_checkpoints(const format::checkpoint_block& value);
+    void stage_checkpoints(format::checkpoint_block value);
     void write_checkpoint_block(disk_request& request, void (*finished)(disk_request&, int));
+    void write_wanted_checkpoint_block();
     void checkpoints_written(int error);
+    void requested_flush_ended(int error);
     bool cleared_since_flush(std::uint64_t page) const;
     void data_flushed(std::uint64_t clears);
     std::uint64_t bits_from(std::uint64_t page) const;
@@ -290,6 +302,10 @@ private:
     // What checkpoint_buffer_ holds, and the disk too unless a write of it is due or under way.
     format::checkpoint_block staged_checkpoints_;
     bool checkpoints_due_ = false;
+    bool block_is_wanted_ = false; // by store_checkpoint_block()
+    std::uint32_t stored_remote_log_peers_ = 0;
+    std::uint64_t stored_uuid_ = 0; // the current UUID of the superblock on disk
+    std::uint64_t writing_uuid_ = 0;
     std::vector<on_stored> super_waiting_; // for a write that has yet to begin
     std::vector<on_stored> super_served_;  // by the write under way
 
@@ -302,6 +318,10 @@ private:
     std::uint64_t flushed_clears_ = 0;
     std::uint64_t bitmap_flush_clears_ = 0;
     std::uint64_t log_flush_clears_ = 0;
+    disk_request requested_flush_;
+    std::uint64_t flushes_wanted_ = 0;
+    std::uint64_t flushes_begun_ = 0;
+    std::uint64_t flushes_done_ = 0;
     disk_request last_flush_;
     on_stored last_done_;
     disk_request wipe_request_;

@@ -88,6 +88,7 @@ void checkpoints::log_histories(const peer_volume& there) const {
 }
 
 void checkpoints::introduce(peer_volume& there) {
+    there.held_log.offer();
     if (there.peer.link.rules.checks_integrity && counters_for(there) != nullptr) {
         note_peer_counter(there);
         send_counters(there);

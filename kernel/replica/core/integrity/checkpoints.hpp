@@ -16,7 +16,8 @@ class checkpoints {
 public:
     explicit checkpoints(resource_context& context);
 
-    // The counters must reach the peer before the UUIDs of our disk do.
+    // The counters, and the log that we hold for the peer, must reach it before the UUIDs of our
+    // disk do.
     void introduce(peer_volume& there);
     void received(peer_volume& from, const wire::checkpoint& said);
 

@@ -66,7 +66,7 @@ void handshake::link_established(bool resolve_conflicts) {
     own_rules_ = rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk | rule_never_synced |
                  rule_unchanged_side | rule_checks_integrity | rule_knows_mesh | rule_knows_mixed |
                  rule_compares_security | rule_knows_use_notice | rule_compares_blocks |
-                 context_.plane->links.offered_rules(peer_);
+                 rule_holds_remote_log | context_.plane->links.offered_rules(peer_);
     peer_.offer.send({context_.incarnation, peer_.lease.offered_ms(), own_rules_});
 }
 
@@ -207,6 +207,8 @@ void handshake::enter(handshake_phase next) {
 void handshake::exchange_settings() {
     peer_.keepalive.start();
     send_protocol(command::protocol);
+    // Data may follow before the peer's settings have arrived, which must name the same algorithm.
+    integrity_ = peer_.net.data_integrity_alg;
     if (early_settings_) {
         protocol_received(*std::exchange(early_settings_, std::nullopt));
     }

@@ -13,8 +13,11 @@
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/containers/intrusive_list.hpp"
 #include "kernel/replica/core/integrity/divergence.hpp"
+#include "kernel/replica/core/peer/crash_marks.hpp"
+#include "kernel/replica/core/peer/held_log.hpp"
 #include "kernel/replica/core/peer/range_checksums.hpp"
 #include "kernel/replica/core/peer/rate_marks.hpp"
+#include "kernel/replica/core/peer/remote_log.hpp"
 #include "kernel/replica/core/peer/resync_gate.hpp"
 #include "kernel/replica/core/peer/resync_pace.hpp"
 #include "kernel/replica/core/request.hpp"
@@ -111,6 +114,11 @@ struct peer_volume {
     std::uint32_t sequence = 0;      // of our DATA and acks
     std::uint32_t peer_sequence = 0; // highest of the peer's, DATA and acks
     intrusive_list<peer_request, in_waiting> reads_throttled; // of a resync: c-min-rate
+
+    // --- what a crash leaves to be resynced ---
+    replica::remote_log remote_log{*this}; // of our disk, at the peer
+    replica::held_log held_log{*this};     // of the peer's disk, here
+    replica::crash_marks crash_marks{*this};
 
     // --- resync and verify ---
     std::optional<options::disk_options> own_sync_options; // else the volume's count

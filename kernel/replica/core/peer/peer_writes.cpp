@@ -76,6 +76,7 @@ void peer_writes::received(peer_request& write) {
     if (target.state.connection == connection::verify_s) {
         spoil_comparisons(target.own, write, peer_request::kind::verify_read);
     }
+    target.held_log.write_received(write);
     if (!peer_.epochs.add(write)) {
         peer_.requests.release(write);
         return;
@@ -204,6 +205,14 @@ void peer_writes::wait_for_metadata(peer_request& write) {
 }
 
 void peer_writes::enter_log(peer_request& write) {
+    bool may_start = true;
+    for (peer_volume* each : write.target->own.at) {
+        may_start &= each->remote_log.admit(write);
+    }
+    if (!may_start) {
+        wait_for_metadata(write);
+        return;
+    }
     switch (context_.plane->writes.protection_of(write)) {
     case write_protection::activity_log:
         take_extents(write);

@@ -125,6 +125,8 @@ void receiver::dispatch_data(wire::packet_stream& stream) {
         peer_.resync.reply_received(*target, *fixed, size, std::move(data));
     } else if (head.code == command::rs_compare_request) {
         peer_.resync.block_hashes_received(*target, *fixed, data.bytes().first(size));
+    } else if (head.code == command::remote_log_ranges) {
+        target->crash_marks.log_received(fixed->block_id, data.bytes().first(size));
     }
 }
 
@@ -253,6 +255,8 @@ bool receiver::volume_packet(const arrival& packet, peer_volume& target) {
         return packet.to(peer_.handshake, &handshake::sync_settings_received, target);
     case command::checkpoint:
         return packet.to(checkpoints_, &checkpoints::received, target);
+    case command::remote_log_order:
+        return packet.to(target.held_log, &held_log::order_received);
     case command::scrub_request:
         return packet.for_volume(scrub::request_received);
     case command::scrub_reply:
@@ -318,6 +322,9 @@ bool receiver::meta_channel(const arrival& packet) {
     // What the peer had sent before it removed its volume answers nothing any more.
     if (peer_volume* const target = addressed(packet.head, log_level::info);
         target != nullptr && !target->lacks_it()) {
+        if (packet.head.code == command::remote_log_receipt) {
+            return packet.to(target->remote_log, &remote_log::receipt_received);
+        }
         if (packet.head.code == command::rs_equal_blocks) {
             return packet.to(peer_.resync, &resync_runner::equal_blocks_received, *target);
         }

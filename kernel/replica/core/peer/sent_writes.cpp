@@ -116,6 +116,8 @@ void sent_writes::send(app_request& write, bool own_disk_counts) {
     half.awaits_barrier =
         write.fua && ((!peer_.link.rules.has_flush_flags() && needs_peer_flush(target)) ||
                       (!write.completed && writes_over_kept(write)));
+    there.remote_log.sending(write);
+    there.crash_marks.write_sent();
     send_packet(write);
     if (half.awaits_barrier) {
         peer_.transfers.hurry();
@@ -185,7 +187,7 @@ void sent_writes::mark_out_of_sync(app_request& write) {
     half.settles_block = false;
     write.disk_was_lost = !target.has_disk();
     if (target.disk != nullptr && target.state.disk > disk::failed) {
-        peer_.of(target).bits().set(write.sector, write.sectors());
+        peer_.of(target).remote_log.mark(write);
     }
     context_.plane->writes.peer_missed_write(peer_.of(target));
 }
