@@ -8,6 +8,7 @@
 #include "agent/config/local_address.hpp"
 #include "agent/config/reader.hpp"
 #include "agent/config/resolve.hpp"
+#include "agent/config/sites.hpp"
 #include "agent/drbdadm/last_valid.hpp"
 
 namespace lockstep::daemon {
@@ -21,17 +22,13 @@ bool says(const config::option_list& list, std::string_view option, std::string_
 
 // Protocol C is what the engine takes where nothing is said.
 bool protects(const config::resource& resource) {
-    const auto is_asynchronous = [](const config::option_list& net) {
-        return says(net, "protocol", "A") || says(net, "protocol", "B");
-    };
-    const bool loses = is_asynchronous(resource.net_options);
     if (resource.is_mesh()) {
-        return !loses &&
-               std::ranges::none_of(resource.connections, is_asynchronous,
-                                    &config::connection::net_options) &&
+        return !config::sites_of(resource).empty() &&
                says(resource.resource_options, "quorum", "majority");
     }
-    return !loses && says(resource.disk_options, "fencing", "resource-and-stonith");
+    return !says(resource.net_options, "protocol", "A") &&
+           !says(resource.net_options, "protocol", "B") &&
+           says(resource.disk_options, "fencing", "resource-and-stonith");
 }
 
 bool has_disk(const config::host_section& host) {
@@ -40,11 +37,12 @@ bool has_disk(const config::host_section& host) {
 
 std::vector<configured_host> other_hosts(const config::resource& resource) {
     std::vector<configured_host> all;
+    config::host_sites sites = config::sites_of(resource);
     for (const auto& host : resource.hosts) {
         if (resource.is_mesh() && host.get() != resource.me && host->node_id) {
             all.push_back({host->names,
                            static_cast<unsigned>(std::strtoul(host->node_id->c_str(), nullptr, 10)),
-                           has_disk(*host)});
+                           has_disk(*host), sites[host.get()]});
         }
     }
     return all;
@@ -69,10 +67,15 @@ configured_resource summary_of(const config::resource& of) {
             disks[each.number] = *each.disk;
         }
     }
-    return {of.name,         of.peer != nullptr ? of.peer->names : std::vector<std::string>{},
-            protects(of),    says(of.net_options, "allow-two-primaries", "yes"),
-            other_hosts(of), has_disk(*of.me),
-            of.is_mesh(),    std::move(disks)};
+    return {of.name,
+            of.peer != nullptr ? of.peer->names : std::vector<std::string>{},
+            protects(of),
+            says(of.net_options, "allow-two-primaries", "yes"),
+            other_hosts(of),
+            has_disk(*of.me),
+            of.is_mesh(),
+            std::move(disks),
+            config::sites_of(of)[of.me]};
 }
 
 // Each resource of this node, from the file or else from its last valid copy. An error: the file is

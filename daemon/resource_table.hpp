@@ -15,17 +15,21 @@ struct configured_host {
     std::vector<std::string> names;
     unsigned node_id = 0;
     bool has_disk = true;
+    unsigned site = 0; // see agent/config/sites.hpp
 };
 
 struct configured_resource {
     std::string name;
     std::vector<std::string> peer_names; // of the other host; empty: not exactly one
-    bool protects = false; // protocol C and fencing resource-and-stonith: no write can be missed
+    // No write can be missed: a pair has protocol C and fencing resource-and-stonith, and a mesh
+    // has quorum majority, and protocol C within each site.
+    bool protects = false;
     bool two_primaries = false; // allowed: who is primary is a cluster file system's matter
     std::vector<configured_host> mesh{}; // the other hosts, in a mesh
     bool has_disk = true;
     bool is_mesh = false;
     std::map<unsigned, std::string> disks{}; // of this node, by volume
+    unsigned site = 0;                       // of this node
 };
 
 struct configured_resources {

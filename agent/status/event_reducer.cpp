@@ -133,6 +133,7 @@ void take_device(control::volume_snapshot& into, const event_line& event) {
         into.is_detaching = *word == "Detaching";
     }
     take_flag(into.client, event, "client");
+    take_flag(into.may_lack_writes, event, "may-lack-writes");
     if (const std::string* const word = event.field("quorum")) {
         into.has_quorum = *word != "no";
     }

@@ -79,6 +79,7 @@ struct engine_facts {
     bool lacks_quorum = false; // by its own count
     mesh_facts mesh{};
     bool has_differences = false; // a verify or a scrub has found some
+    bool may_lack_writes = false; // a disk has the data of an asynchronous copy
 
     friend bool operator==(const engine_facts&, const engine_facts&) = default;
 };
@@ -88,6 +89,7 @@ struct mesh_host {
     node_id node = 0;      // 0: corosync has none of its name
     std::uint32_t bit = 0; // in mesh_facts
     bool has_disk = true;
+    bool is_distant = false; // see agent/config/sites.hpp
 };
 
 struct resource_settings {

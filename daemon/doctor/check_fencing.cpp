@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/config/sites.hpp"
 #include "daemon/doctor/checks.hpp"
 #include "daemon/doctor/drbd_options.hpp"
 
@@ -114,7 +115,8 @@ private:
 
     void check_protocol() {
         const auto protocol = weakest_protocol_of(its_);
-        if (protocol == options::protocol::c) {
+        if (protocol == options::protocol::c ||
+            (its_.is_mesh() && config::has_local_failover(its_))) {
             return;
         }
         const std::string text =

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agent/config/sites.hpp"
 #include "daemon/doctor/checks.hpp"
 #include "daemon/doctor/drbd_options.hpp"
 
@@ -54,6 +55,10 @@ void check_host(const setup& all, const config::resource& resource,
     const auto in_corosync = [&](const std::string& name) {
         return all.corosync->find_node(name) != nullptr;
     };
+    if (resource.is_mesh() && config::has_local_failover(resource) &&
+        config::sites_of(resource).at(&host) != config::sites_of(resource).at(resource.me)) {
+        return; // a distant host need not be a member of the cluster
+    }
     const std::string who = host.names_text();
     // Before its first start Pacemaker knows no node at all.
     if (manager_of(all, resource) == manager::pacemaker) {

@@ -259,6 +259,7 @@ engine_facts resource_view::facts_of(const engine& known) {
         now.has_differences |=
             std::ranges::any_of(each.peer_devices, &peer_device_snapshot::has_differences);
     }
+    now.may_lack_writes = std::ranges::any_of(state.volumes, &volume_snapshot::may_lack_writes);
     now.disk_call = known.disk_call;
     now.split_brain = known.split_brain;
     now.started = known.started;

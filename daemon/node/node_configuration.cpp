@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agent/config/sites.hpp"
 #include "daemon/log.hpp"
 
 namespace lockstep::daemon {
@@ -68,7 +69,9 @@ void node_configuration::serve(const configured_resource& configured, const reso
         warn_of_unknown_host(configured.name, configured.peer_names);
         return;
     }
-    if (!configured.protects) {
+    const std::optional<unsigned> home = home_site_of(configured);
+    const bool protects = configured.protects && home;
+    if (!protects) {
         log_error(fmt::format("resource {}: without {} acknowledged writes can be lost with a node",
                               configured.name,
                               is_pair ? "protocol C and fencing resource-and-stonith"
@@ -87,23 +90,39 @@ void node_configuration::serve(const configured_resource& configured, const reso
     terms.arbitration.peer_boots_within = env_.settings.boot_limit_ms * millisecond;
     for (const configured_host& each : configured.mesh) {
         const auto node = node_called(each.names);
-        if (!node) {
+        const bool is_distant = home && each.site != home;
+        if (!node && !is_distant) {
             log_error(fmt::format("resource {}: its host {} is not in corosync's nodelist, so it "
                                   "takes no part in a failover",
                                   configured.name, fmt::join(each.names, " ")));
             warn_of_unknown_host(configured.name, each.names);
         }
         // Such a host still counts for the engines' quorum. No node of corosync has the id 0.
-        terms.arbitration.mesh.push_back({node.value_or(0), 1U << each.node_id, each.has_disk});
+        terms.arbitration.mesh.push_back(
+            {node.value_or(0), 1U << each.node_id, each.has_disk, is_distant});
     }
     terms.arbitration.is_single_host = configured.is_mesh && configured.mesh.empty();
     terms.has_disk = configured.has_disk;
     terms.disks = configured.disks;
     terms.policy = policy;
-    terms.protects = configured.protects;
+    terms.protects = protects;
+    terms.is_distant = home && configured.site != home;
     terms.two_primaries = configured.two_primaries;
     lease_addresses(terms.policy.services, terms);
     resources_.serve(std::move(terms));
+}
+
+std::optional<unsigned>
+node_configuration::home_site_of(const configured_resource& configured) const {
+    std::vector<config::cluster_host> members{{configured.site, configured.has_disk}};
+    bool has_one_site = true;
+    for (const configured_host& each : configured.mesh) {
+        has_one_site &= each.site == configured.site;
+        if (node_called(each.names)) {
+            members.push_back({each.site, each.has_disk});
+        }
+    }
+    return has_one_site ? configured.site : config::home_site(members);
 }
 
 void node_configuration::warn_of_unknown_host(const std::string& resource,

@@ -37,6 +37,7 @@ public:
 
 private:
     void serve(const configured_resource& configured, const resource_policy& policy, bool dropped);
+    std::optional<unsigned> home_site_of(const configured_resource& configured) const;
     void warn_of_unknown_host(const std::string& resource, const std::vector<std::string>& names);
     std::optional<node_id> node_called(const std::vector<std::string>& names) const;
 

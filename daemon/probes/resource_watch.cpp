@@ -111,6 +111,13 @@ static bool has_quorum_option(const control::snapshot& state) {
            });
 }
 
+static bool is_distant(const control::connection_snapshot& connection,
+                       const daemon::resource_terms& terms) {
+    return connection.peer && std::ranges::any_of(terms.arbitration.mesh, [&](const auto& host) {
+               return host.is_distant && host.bit == 1U << connection.peer->node_id;
+           });
+}
+
 static std::string mismatch_of(const control::snapshot& state,
                                const daemon::resource_terms& terms) {
     const std::size_t peers = std::max<std::size_t>(terms.arbitration.mesh.size(), 1);
@@ -119,8 +126,10 @@ static std::string mismatch_of(const control::snapshot& state,
                            state.connections.size() + 1, peers + 1);
     }
     const bool is_synchronous =
-        std::ranges::all_of(state.connections, [](const control::connection_snapshot& each) {
-            return !each.has_net || each.net.protocol == options::protocol::c;
+        terms.is_distant ||
+        std::ranges::all_of(state.connections, [&](const control::connection_snapshot& each) {
+            return !each.has_net || each.net.protocol == options::protocol::c ||
+                   is_distant(each, terms);
         });
     const bool is_exclusive =
         state.is_mesh ? has_quorum_option(state)

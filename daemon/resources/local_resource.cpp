@@ -90,7 +90,8 @@ bool local_resource::is_primary() const {
 bool local_resource::has_all_hosts() const {
     return engine_ && (engine_->up_to_date || !terms_.has_disk) &&
            std::ranges::all_of(terms_.arbitration.mesh, [this](const arbiter::mesh_host& each) {
-               return ((each.has_disk ? engine_->mesh.up_to_date : engine_->mesh.connected) &
+               return ((each.has_disk && !each.is_distant ? engine_->mesh.up_to_date
+                                                          : engine_->mesh.connected) &
                        each.bit) != 0;
            });
 }
@@ -130,17 +131,9 @@ bool local_resource::is_able() const {
         engine_ && (engine_->primary || engine_->up_to_date || reconciled_by_ != never ||
                     (resource != nullptr && resource->may_follow_peer()));
     return has_data && engine_->running && !engine_->lacks_quorum && trouble().empty() &&
-           (leaving() == departure::none || is_kept()) && (engine_->primary || !node_.is_behind());
-}
-
-// Without a majority the record as it was.
-const arbiter::resource_record* local_resource::last_record() const {
-    if (const auto* const committed = record()) {
-        return committed;
-    }
-    const auto& all = node_.arbiter.book().state().resources;
-    const auto last = all.find(name());
-    return last == all.end() || last->second.removed ? nullptr : &last->second;
+           (leaving() == departure::none || is_kept()) &&
+           (engine_->primary ||
+            !(node_.is_behind() || terms_.is_distant || engine_->may_lack_writes));
 }
 
 report::entry local_resource::report() const {
@@ -165,7 +158,9 @@ report::entry local_resource::report() const {
         entry.trouble = "some blocks differ from a peer's; run lockstep scrub on the Primary";
     }
     if (!entry.able && entry.trouble.empty()) {
-        entry.trouble = is_excluded() ? excluded_words : node_.is_behind() ? behind_words : "";
+        entry.trouble = is_excluded()       ? excluded_words
+                        : node_.is_behind() ? behind_words
+                                            : terms_.data_obstacle(engine_);
     } else if (const std::string other = duty_.serve && !runs() ? awaited() : "";
                entry.able && !other.empty()) {
         entry.trouble = "it waits for resource " + other;
@@ -175,7 +170,8 @@ report::entry local_resource::report() const {
 
 // --- what happens ---
 
-void local_resource::engine(const arbiter::engine_facts& now) {
+void local_resource::engine(const arbiter::engine_facts& reported) {
+    const arbiter::engine_facts now = terms_.without_incomplete_data(reported);
     node_.arbiter.engine(name(), now);
     driver_.disk_changed(now.up_to_date);
     if (is_mesh() && engine_ && engine_->up_to_date && !now.up_to_date) {
@@ -273,7 +269,7 @@ placement::local_situation local_resource::situation() const {
     now.majority = !lost || node_.ports.now() < *lost + majority_patience;
     now.decided = recorded != nullptr;
     now.holds = now.decided && recorded->primary == now.self;
-    now.recorded = last_record() != nullptr;
+    now.recorded = node_.last_record(name()) != nullptr;
     now.engine_primary = is_promoted();
     now.engine_connected = engine_ && (is_mesh() ? !engine_->lacks_quorum : engine_->connected);
     now.asked_to_promote = !promoting_.empty();
@@ -286,7 +282,7 @@ placement::local_situation local_resource::situation() const {
 }
 
 void local_resource::note_unreachable_primary() {
-    const auto* const recorded = last_record();
+    const auto* const recorded = node_.last_record(name());
     const bool is_unreachable =
         recorded != nullptr &&
         is_primary_unreachable(recorded->primary, chosen(), probed_.unreachable,
@@ -308,8 +304,8 @@ placement::duty local_resource::with_patience(placement::duty due,
         now.chosen.because == placement::rule::failed;
     const bool awaits_preferred = due.want_primary && !has_seen_primary_ && !now.asked_to_promote &&
                                   now.chosen.because != placement::rule::moved &&
-                                  last_record() != nullptr &&
-                                  node_.may_await_better_node(terms_, *last_record());
+                                  node_.last_record(name()) != nullptr &&
+                                  node_.may_await_better_node(terms_, *node_.last_record(name()));
     if (!may_regain_quorum && !awaits_preferred) {
         hesitant_until_ = never;
         return due;

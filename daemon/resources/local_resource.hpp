@@ -142,7 +142,6 @@ public:
     const std::string& stop_failure() const { return stop_failure_; }
 
 private:
-    const arbiter::resource_record* last_record() const;
     placement::local_situation situation() const;
     bool is_able() const;
     bool is_kept() const;

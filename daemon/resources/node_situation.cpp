@@ -38,6 +38,15 @@ bool node_situation::is_behind() const {
     return chosen != 0 && chosen != loaded_configuration;
 }
 
+const arbiter::resource_record* node_situation::last_record(const std::string& resource) const {
+    if (const auto* const committed = arbiter.book().committed_resource(resource)) {
+        return committed;
+    }
+    const auto& all = arbiter.book().state().resources;
+    const auto last = all.find(resource);
+    return last == all.end() || last->second.removed ? nullptr : &last->second;
+}
+
 bool node_situation::may_await_better_node(const resource_terms& terms,
                                            const arbiter::resource_record& record) const {
     // The first Primary of a group draws the others to its node, so it is the one to wait.
@@ -53,8 +62,22 @@ bool node_situation::may_await_better_node(const resource_terms& terms,
     return plan.awaits_engines() ||
            !std::ranges::all_of(terms.hosts_with_disks(), [&](node_id each) {
                return said.contains(each) && record.in_sync.contains(each) &&
-                      (said.at(each).able || said.at(each).trouble == excluded_words);
+                      (said.at(each).able || said.at(each).trouble == excluded_words ||
+                       said.at(each).trouble == distant_words);
            });
+}
+
+arbiter::engine_facts
+resource_terms::without_incomplete_data(arbiter::engine_facts reported) const {
+    reported.may_lack_writes &=
+        !is_distant && std::ranges::any_of(arbitration.mesh, &arbiter::mesh_host::is_distant);
+    reported.up_to_date &= !reported.may_lack_writes;
+    return reported;
+}
+
+const char*
+resource_terms::data_obstacle(const std::optional<arbiter::engine_facts>& engine) const {
+    return is_distant ? distant_words : engine && engine->may_lack_writes ? incomplete_words : "";
 }
 
 } // namespace lockstep::daemon

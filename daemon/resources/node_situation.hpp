@@ -31,10 +31,15 @@ struct resource_terms {
     bool two_primaries = false; // allowed: who is primary is a cluster file system's matter
     bool has_disk = true;
     std::map<unsigned, std::string> disks{}; // their paths, by volume
+    bool is_distant = false;                 // this node gets the writes asynchronously
 
     bool is_automatic() const { return policy.by == promotion::self && protects && !two_primaries; }
     arbiter::placement_rules rules() const;
     node_set hosts_with_disks() const;
+    // Beside a distant copy, a disk that has its data from there does not count as UpToDate.
+    arbiter::engine_facts without_incomplete_data(arbiter::engine_facts reported) const;
+    // Why this node's data cannot be used for a failover; empty if nothing is special about them.
+    const char* data_obstacle(const std::optional<arbiter::engine_facts>& engine) const;
     bool has_peer_among(const node_set& nodes) const;
 };
 
@@ -55,6 +60,8 @@ struct node_situation {
     local_relations relations{plan};
     std::uint64_t loaded_configuration = 0; // the id of a version of `lockstep apply`
 
+    // The committed record of that resource; without a majority, the record as it was.
+    const arbiter::resource_record* last_record(const std::string& resource) const;
     // The cluster has chosen configuration files that this daemon has not loaded yet.
     bool is_behind() const;
     // After an outage of all nodes: one that is still starting may be a better place than this one.
@@ -64,6 +71,10 @@ struct node_situation {
 
 // Other nodes recognize these as the trouble in a report.
 constexpr const char* excluded_words = "lockstep.conf excludes this node";
+constexpr const char* distant_words = "it is a distant copy, which only lockstep takeover promotes";
+constexpr const char* incomplete_words = "it has only the data of the distant copy, which may lack "
+                                         "the last writes; bring the old Primary "
+                                         "back, or accept the loss by drbdadm primary";
 constexpr const char* behind_words = "this node has not loaded the applied configuration yet";
 
 } // namespace lockstep::daemon

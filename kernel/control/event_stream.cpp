@@ -112,6 +112,9 @@ event device_event(const snapshot& whole, const volume_snapshot& from, with_stat
     fields.info("client", yes_no(from.client));
     fields.info("quorum", yes_no(from.has_quorum));
     fields.info("open", open_word(from));
+    if (from.may_lack_writes) {
+        fields.info("may-lack-writes", "yes");
+    }
     fields.statistic("size", from.size_sectors / 2);
     fields.statistic("read", from.read_kib);
     fields.statistic("written", from.written_kib);
@@ -184,6 +187,7 @@ bool compare(const event& before, event& now) {
     // DRBD has no such fields, so they appear only from their first "yes" on.
     const char* const added = now.object == event_object::resource      ? "auto-promoted"
                               : now.object == event_object::peer_device ? "differences"
+                              : now.object == event_object::device      ? "may-lack-writes"
                                                                         : nullptr;
     if (added != nullptr && find_field(before, added, 0) != nullptr &&
         find_field(now, added, 0) == nullptr) {

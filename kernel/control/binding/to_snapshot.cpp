@@ -48,6 +48,7 @@ volume_snapshot to_snapshot(const replica::volume_status& from) {
     made.state = from.state;
     made.is_detaching = from.is_detaching;
     made.has_quorum = from.has_quorum;
+    made.may_lack_writes = from.may_lack_writes;
     made.attached = from.attached;
     made.disk = from.disk_options;
     made.size_sectors = from.size_sectors;

@@ -43,7 +43,8 @@ struct volume_snapshot {
     bool attached = false;
     bool is_detaching = false; // Failed by a command, not by an error
     bool has_quorum = true;
-    bool client = false; // without a disk by intention: detach --diskless
+    bool may_lack_writes = false; // its data come from an asynchronous copy that lost its Primary
+    bool client = false;          // without a disk by intention: detach --diskless
     // Whether the device is open. Who has /dev/drbdN open is not known while it is published.
     bool open = false;
     bool open_is_known = true;

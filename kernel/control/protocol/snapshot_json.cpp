@@ -61,6 +61,7 @@ constexpr auto volume_table = std::make_tuple(
     named{"detaching", &volume_snapshot::is_detaching},
     named{"disk-unreadable", &volume_snapshot::disk_unreadable},
     named{"disk-errors", &volume_snapshot::disk_errors},
+    named{"may-lack-writes", &volume_snapshot::may_lack_writes},
     named{"waiting-for", &volume_snapshot::waiting_for});
 
 constexpr auto peer_device_table =

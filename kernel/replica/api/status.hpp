@@ -61,6 +61,8 @@ struct volume_status {
     bool attached = false;
     bool is_detaching = false; // Failed by a command, not by an error
     bool has_quorum = true;
+    // Its data come from an asynchronous copy that lost its Primary, or from a restored disk.
+    bool may_lack_writes = false;
     bool lacks_data = false;   // a Primary of a mesh reaches none that its users could go on with
     bool may_be_open = false;  // under auto-promote
     bool is_stale = false;     // likewise: its users get errors until the last close

@@ -104,6 +104,8 @@ static std::uint32_t unanswered_requests(const peer_volume& peer_device) {
 static void describe(const volume& device, volume_status& shown) {
     shown.state = shown_state(device);
     shown.lacks_data = lacks_data(device);
+    shown.may_lack_writes = device.has_disk(disk::consistent) && !is_primary(device) &&
+                            !is_member(device) && state::is_trailing(state_of(device).position);
     shown.has_quorum = state_of(device).has_quorum && !lacks_quorum(device);
     if (const std::string_view why = most_urgent_reason(device); !why.empty()) {
         shown.waiting_for = why;

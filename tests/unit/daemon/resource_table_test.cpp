@@ -56,6 +56,28 @@ void the_peer_is_the_other_host(void**) {
     assert_false(its.two_primaries);
 }
 
+configured_resource mesh_with(const char* to_beta, const char* to_gamma, const char* between) {
+    std::string text = "resource r0 { options { quorum majority; } device minor 0; disk /dev/sdb; "
+                       "meta-disk internal;";
+    int id = 0;
+    for (const char* host : {"alpha", "beta", "gamma"}) {
+        text += std::string(" on ") + host + " { node-id " + std::to_string(id) +
+                "; address 10.0.0." + std::to_string(id + 1) + ":7000; }";
+        ++id;
+    }
+    return only(text + " connection { host alpha; host beta; net { protocol " + to_beta +
+                "; } } connection { host alpha; host gamma; net { protocol " + to_gamma +
+                "; } } connection { host beta; host gamma; net { protocol " + between + "; } } }");
+}
+
+void hosts_with_protocol_c_between_them_form_a_site(void**) {
+    const auto distant = mesh_with("C", "A", "A");
+    assert_true(distant.protects);
+    assert_int_equal(distant.mesh.at(0).site, distant.site);
+    assert_int_not_equal(distant.mesh.at(1).site, distant.site);
+    assert_false(mesh_with("C", "A", "C").protects); // gamma would count as local
+}
+
 void what_loses_writes_does_not_protect(void**) {
     assert_false(only(resource("r0", "net { protocol A; }")).protects);
     assert_false(only(resource("r0", "net { protocol B; }")).protects);
@@ -130,6 +152,7 @@ void a_resource_with_errors_does_not_hide_the_others(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(the_peer_is_the_other_host),
+        cmocka_unit_test(hosts_with_protocol_c_between_them_form_a_site),
         cmocka_unit_test(what_loses_writes_does_not_protect),
         cmocka_unit_test(two_primaries_are_seen),
         cmocka_unit_test(other_nodes_resources_are_not_served),
