@@ -303,7 +303,12 @@ bool parser::parse_word_of_9(const option_section& section, option_list& into) {
         expected(value ? ";" : "a value | ;");
         return true;
     }
-    const options::option_row* const checked = options::find(options::section::resource, row.name);
+    const auto distant =
+        std::ranges::find(options::distant_rows(), row.name, &options::option_row::name);
+    const options::option_row* const checked =
+        distant != options::distant_rows().end()
+            ? &*distant
+            : options::find(options::section::resource, row.name);
     if (const auto normal =
             checked != nullptr ? options::normalise(*checked, *row.value) : result<std::string>{};
         !normal) {

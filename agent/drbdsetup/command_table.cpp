@@ -417,6 +417,7 @@ std::vector<options::option_row> accepted_settings(const command_row& row) {
     std::vector<options::option_row> all = settings_of(row);
     if (row.section && !row.section->object && row.section->section == options::section::net) {
         all.insert(all.end(), options::tls_rows().begin(), options::tls_rows().end());
+        all.insert(all.end(), options::distant_rows().begin(), options::distant_rows().end());
     }
     if (row.section && !row.section->object && row.section->section == options::section::resource) {
         all.insert(all.end(), options::auto_promote_rows().begin(),

@@ -4,6 +4,12 @@
 
 namespace lockstep::drbdsetup {
 
+// drbd-utils know tls only from 9.26 on.
+static bool is_known_to_drbd_utils(const options::option_row& row) {
+    return row.name != "tls" &&
+           std::ranges::count(options::distant_rows(), row.name, &options::option_row::name) == 0;
+}
+
 shown_settings settings_of_9(options::object of, const std::vector<control::option_setting>& given,
                              bool with_defaults) {
     shown_settings all;
@@ -14,7 +20,7 @@ shown_settings settings_of_9(options::object of, const std::vector<control::opti
         if (found != given.end() &&
             (found->value != row.default_text || is_always_told || row.written != nullptr)) {
             all.push_back({&row, found->value, false});
-        } else if (with_defaults && row.name != "tls") { // drbd-utils before 9.26 can't parse it
+        } else if (with_defaults && is_known_to_drbd_utils(row)) {
             all.push_back({&row, std::string(row.default_text), true});
         }
     }

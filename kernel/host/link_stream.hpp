@@ -52,6 +52,7 @@ public:
         accepts_first_ = std::move(accepts);
     }
     void want_send();
+    void send_now();
     void want_receive();
     // Nothing is delivered afterwards, and no memory of the user touched. What the kernel has
     // already taken is still sent.
@@ -74,7 +75,6 @@ private:
     static void send_deferred(deferred& self);
     static void offer_deferred(deferred& self);
 
-    void send_now();
     void came(int result);
     void offer();
     // True as long as there is more to do.

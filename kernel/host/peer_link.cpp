@@ -342,6 +342,12 @@ void peer_link::want_send(channel which) {
     }
 }
 
+void peer_link::send_now(channel which) {
+    if (link_stream* const found = stream(which)) {
+        found->send_now();
+    }
+}
+
 void peer_link::want_receive(channel which) {
     if (link_stream* const found = stream(which)) {
         found->want_receive();

@@ -53,6 +53,8 @@ public:
     void close();
     void want_send(replica::channel which);
     void want_receive(replica::channel which);
+    // As want_send(), but without waiting for the next turn of the loop.
+    void send_now(replica::channel which);
 
     bool established() const { return stream(replica::channel::data) != nullptr; }
     // Why the peer can't reach this node: another program has the port, or this machine does not

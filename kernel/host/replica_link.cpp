@@ -4,9 +4,29 @@ namespace lockstep::host {
 
 using replica::channel;
 
+replica_link::replica_link(event_loop& loop, peer_link::on_log log)
+    : buffer_(
+          loop, *this,
+          {[this] { wire_.want_send(channel::data); }, [this] { wire_.send_now(channel::data); }}),
+      wire_(loop, buffer_, std::move(log)) {}
+
 void replica_link::disconnect() {
     peer_.reset();
+    close_link();
+}
+
+void replica_link::open_link(const options::net_options& net) {
+    close_link();
+    wire_.open(net);
+}
+
+void replica_link::close_link() {
     wire_.close();
+    buffer_.reset();
+}
+
+void replica_link::want_send(channel which) {
+    which == channel::data ? buffer_.want_send() : wire_.want_send(which);
 }
 
 void replica_link::link_established(bool resolve_conflicts) {

@@ -6,13 +6,14 @@
 
 #include "kernel/host/link_stream.hpp"
 #include "kernel/host/peer_link.hpp"
+#include "kernel/host/send_buffer.hpp"
 #include "kernel/replica/peer_handle.hpp"
 
 namespace lockstep::host {
 
 class replica_link final : public replica::link_ports, private link_user {
 public:
-    replica_link(event_loop& loop, peer_link::on_log log) : wire_(loop, *this, std::move(log)) {}
+    replica_link(event_loop& loop, peer_link::on_log log);
 
     // From now on its events are delivered.
     void connect_to(replica::peer_handle peer) {
@@ -24,9 +25,10 @@ public:
     void disconnect();
     peer_link& wire() { return wire_; }
 
-    void open_link(const options::net_options& net) override { wire_.open(net); }
-    void close_link() override { wire_.close(); }
-    void want_send(replica::channel which) override { wire_.want_send(which); }
+    void open_link(const options::net_options& net) override;
+    void close_link() override;
+    void want_send(replica::channel which) override;
+    void set_send_buffer(std::uint64_t bytes) override { buffer_.set_limit(bytes); }
     void want_receive(replica::channel which) override { wire_.want_receive(which); }
 
 private:
@@ -40,6 +42,8 @@ private:
     void sent(replica::channel which, std::size_t bytes) override;
 
     std::optional<replica::peer_handle> peer_;
+    // The bytes pass these in order on their way to the peer.
+    send_buffer buffer_;
     peer_link wire_;
 };
 

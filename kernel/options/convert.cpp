@@ -99,6 +99,7 @@ constexpr std::array net_bindings{
     bind<&net_options::verify_alg>("verify-alg"),
     bind<&net_options::use_rle>("use-rle"),
     bind<&net_options::socket_check_timeout_ds>("socket-check-timeout"),
+    bind<&net_options::buffer_size_sectors>("buffer-size"),
     bind<&net_options::tls>("tls"),
     bind<&net_options::peer_name>("_name"),
 };
@@ -263,6 +264,11 @@ std::vector<setting> settings(const net_options& from) {
     std::vector<setting> all = settings_of(section::net, from);
     for (const option_row& row : tls_rows()) {
         if (std::string text = get(from, row.name); from.tls && !text.empty()) {
+            all.push_back({&row, std::move(text), false});
+        }
+    }
+    for (const option_row& row : distant_rows()) {
+        if (std::string text = get(from, row.name); text != row.default_text) {
             all.push_back({&row, std::move(text), false});
         }
     }

@@ -116,6 +116,7 @@ struct net_options {
     bool csums_after_crash_only = false;
     std::string verify_alg;
     bool use_rle = true;
+    std::uint32_t buffer_size_sectors = 256 << 11;
     bool tls = false;
     std::string peer_name; // in its certificate, alternatives after commas; empty: its address
     // Kept for `show` and adjust only; the table says why it changes nothing here.

@@ -337,6 +337,11 @@ constexpr std::array net_rows_for_tls{
     text_row(N, "_name", 255, "Host name of the peer."),
 };
 
+constexpr std::array net_rows_for_distance{
+    number_row(N, "buffer-size", "524288s", 0, 33554432, 's', "bytes",
+               "Memory for writes that a protocol A connection has not sent yet."),
+};
+
 constexpr std::array peer_device_rows_of_9{
     boolean_row(D, "bitmap", "yes", "Keep a bitmap for the peer; no for a diskless peer."),
     boolean_row(D, "peer-tiebreaker", "yes", "A diskless peer can break a tie of the quorum."),
@@ -355,9 +360,9 @@ object object_of(const option_row& row) {
 }
 
 std::array<std::vector<option_row>, 4> rows_by_object() {
-    const std::array<std::span<const option_row>, 7> all = {
+    const std::array<std::span<const option_row>, 8> all = {
         {resource_rows, resource_rows_of_9, net_rows, disk_rows, connection_rows_of_9,
-         net_rows_for_tls, peer_device_rows_of_9}};
+         net_rows_for_tls, net_rows_for_distance, peer_device_rows_of_9}};
     std::array<std::vector<option_row>, 4> sorted;
     for (const auto& some : all) {
         for (option_row row : some) {
@@ -404,6 +409,10 @@ const option_row& discard_granularity_row() {
 
 std::span<const option_row> auto_promote_rows() {
     return resource_rows_for_auto_promote;
+}
+
+std::span<const option_row> distant_rows() {
+    return net_rows_for_distance;
 }
 
 std::span<const option_row> tls_rows() {

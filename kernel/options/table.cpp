@@ -116,7 +116,7 @@ result<std::string> normalise_kind(const option_row& row, std::string_view text)
 } // namespace
 
 const option_row* find(section where, std::string_view name) {
-    for (const auto some : {rows(where), tls_rows(), auto_promote_rows()}) {
+    for (const auto some : {rows(where), tls_rows(), distant_rows(), auto_promote_rows()}) {
         const auto found = std::ranges::find(some, name, &option_row::name);
         if (found != some.end() && found->section == where) {
             return &*found;

@@ -46,6 +46,9 @@ struct memory_pools {
     std::uint32_t checksum_blocks_min = 16384;
     std::uint8_t commit_pattern = default_commit_pattern;
     remote_log_policy remote_log{};
+    // A request is kept until all peers have flushed it. Behind a send buffer, the pools for that
+    // grow up to so many requests.
+    std::size_t buffered_requests_max = 131072;
 };
 
 } // namespace lockstep::replica

@@ -114,6 +114,8 @@ public:
     virtual void want_send(channel which) = 0;
     // peer_handle::receive() took less than it was offered and can take more now.
     virtual void want_receive(channel which) = 0;
+    // Until the link is closed, the data connection may take so many bytes beyond the socket's.
+    virtual void set_send_buffer(std::uint64_t /*bytes*/) {}
 };
 
 class ports {

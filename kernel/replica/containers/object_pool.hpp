@@ -1,9 +1,10 @@
-// Room for a fixed number of objects, reserved once. Taking and giving back allocates nothing; when
-// none is left, take() says so and the caller waits (backpressure).
+// Room for a number of objects, reserved once. Taking and giving back allocates nothing; when none
+// is left, take() says so and the caller waits (backpressure), or lets the pool grow.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -36,39 +37,80 @@ public:
     object_pool& operator=(const object_pool&) = delete;
 
     T* take() {
-        if (free_.empty()) {
-            return made_ < count_ ? std::construct_at(objects_ + made_++) : nullptr;
+        if (free_.empty() && made_ < count_) {
+            return std::construct_at(objects_ + made_++);
         }
-        T* object = free_.back();
-        free_.pop_back();
+        std::vector<T*>& from = free_.empty() ? free_added_ : free_;
+        if (from.empty()) {
+            return nullptr;
+        }
+        T* object = from.back();
+        from.pop_back();
         return object;
     }
 
     void give_back(T& object) {
-        LOCKSTEP_CHECK(free_.size() < made_);
+        LOCKSTEP_CHECK(in_use() > 0);
         if constexpr (requires { object.reset(); }) {
             object.reset();
         } else {
             std::destroy_at(&object);
             std::construct_at(&object);
         }
-        free_.push_back(&object);
+        (lies_in(objects_, object) ? free_ : free_added_).push_back(&object);
+    }
+
+    // Adds as many objects as the pool began with. False: it would have more than `count_max`.
+    bool grow(std::size_t count_max) {
+        if (capacity() + count_ > count_max) {
+            return false;
+        }
+        T* const added = added_.emplace_back(std::make_unique<T[]>(count_)).get();
+        for (std::size_t index = 0; index < count_; ++index) {
+            free_added_.push_back(added + index);
+        }
+        return true;
+    }
+    // Frees what grow() has added, once the load is over. No pointer to a free object may be left.
+    void shrink() {
+        if (!added_.empty() && free_added_.size() == added_.size() * count_ &&
+            in_use() < count_ / 2) {
+            added_.clear();
+            free_added_ = std::vector<T*>();
+        }
     }
 
     // Objects are told apart by their place.
     std::size_t index_of(const T& object) const {
-        return static_cast<std::size_t>(&object - objects_);
+        std::size_t part = 0;
+        const T* first = objects_;
+        while (!lies_in(first, object)) {
+            first = added_.at(part++).get();
+        }
+        return part * count_ + static_cast<std::size_t>(&object - first);
     }
-    T* at(std::size_t index) const { return index < made_ ? objects_ + index : nullptr; }
+    T* at(std::size_t index) const {
+        if (index < count_) {
+            return index < made_ ? objects_ + index : nullptr;
+        }
+        return index < capacity() ? &added_[index / count_ - 1][index % count_] : nullptr;
+    }
 
-    std::size_t available() const { return count_ - in_use(); }
-    std::size_t in_use() const { return made_ - free_.size(); }
+    std::size_t available() const { return count_ - made_ + free_.size() + free_added_.size(); }
+    std::size_t in_use() const { return capacity() - available(); }
 
 private:
+    std::size_t capacity() const { return (1 + added_.size()) * count_; }
+    bool lies_in(const T* first, const T& object) const {
+        return !std::less<>()(&object, first) && std::less<>()(&object, first + count_);
+    }
+
     T* objects_;
     std::size_t count_;
     std::size_t made_ = 0;
     std::vector<T*> free_;
+    std::vector<std::unique_ptr<T[]>> added_;
+    std::vector<T*> free_added_;
 };
 
 } // namespace lockstep::replica

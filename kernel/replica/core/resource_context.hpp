@@ -52,6 +52,10 @@ public:
 
     // Asks all peers to flush now.
     void hurry_peers();
+    bool has_send_buffer() const {
+        return std::ranges::any_of(peers,
+                                   [](const peer* each) { return each->link.buffer_bytes() != 0; });
+    }
 
     volume* find(volume_number number) const;
     instant now() const { return world.now(); }

@@ -24,7 +24,7 @@ machinery::machinery(std::string given_name, ports& out, memory_pools pools,
       disks(*this, writes, moves, helpers, checkpoints), writes(*this, reads, disks),
       reads(*this, writes), moves(*this, writes), order(*this), removal(*this), suspension(*this),
       restart(*this), checkpoints(*this), scrub_runner(disks, helpers), read_lease_ms(lease_ms),
-      idle_deadline_(clock, [this] { answer_idle(false); }) {
+      idle_deadline_(clock, [this] { idle_wait_expired(); }) {
     peers.push_back(owned_peers_.front().get());
 }
 
@@ -100,6 +100,15 @@ void machinery::wait_idle(bool may_wait, std::function<void(bool)> done) {
     }
 }
 
+// A send buffer may take longer to drain.
+void machinery::idle_wait_expired() {
+    const bool drains = std::ranges::any_of(peers, [this](const replica::peer* each) {
+        return each->link.buffer_bytes() != 0 && !each->transfers.drained() &&
+               each->transfers.last_progress() + idle_wait_max > now();
+    });
+    drains ? idle_deadline_.arm(now() + idle_wait_max) : answer_idle(false);
+}
+
 void machinery::answer_idle(bool reached) {
     idle_deadline_.cancel();
     for (auto& each : std::exchange(waiting_idle_, {})) {
@@ -166,6 +175,7 @@ void machinery::run_rounds() {
         access.settle();
         again |= plane->end_round();
         for (replica::peer* each : peers) {
+            each->link.follow_options();
             each->link.resume_receiving();
         }
         again = again || has_deferred() || any_volume(*this, [](const volume& each) {
@@ -174,6 +184,7 @@ void machinery::run_rounds() {
                 });
     }
     free_idle_buried_disks();
+    application_pool.shrink();
 }
 
 } // namespace lockstep::replica

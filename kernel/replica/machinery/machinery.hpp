@@ -75,6 +75,7 @@ public:
 
 private:
     bool idle() const;
+    void idle_wait_expired();
     void answer_idle(bool reached);
     void settle(volume& target);
 

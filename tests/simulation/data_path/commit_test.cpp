@@ -92,12 +92,12 @@ void a_flush_reaches_the_disks_after_anything_unexpected(void**) {
     assert_false(it.flush_is_immediate());
 }
 
-void an_asynchronous_peer_gets_no_additional_fua(void**) {
+void a_distant_peer_does_not_slow_commits(void**) {
     mesh_settings given = hosts(3);
     given.distant_protocol = options::protocol::a;
     database it(given);
     it.commit_often();
-    assert_false(it.commit());
+    assert_true(it.commit());
 }
 
 void a_diskless_primary_continues_after_all_disks_lost_power(void**) {
@@ -119,7 +119,7 @@ int main() {
         cmocka_unit_test(commits_with_an_immediate_flush_survive_a_power_loss),
         cmocka_unit_test(a_journal_gets_fua_only_for_its_commit_records),
         cmocka_unit_test(a_flush_reaches_the_disks_after_anything_unexpected),
-        cmocka_unit_test(an_asynchronous_peer_gets_no_additional_fua),
+        cmocka_unit_test(a_distant_peer_does_not_slow_commits),
         cmocka_unit_test(a_diskless_primary_continues_after_all_disks_lost_power),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

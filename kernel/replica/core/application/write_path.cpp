@@ -13,17 +13,22 @@ namespace {
 
 // Ids carry the index of the request in the pool and a number that never repeats, so that a
 // foreign or late answer is recognised.
-constexpr unsigned id_index_bits = 16;
+constexpr unsigned id_index_bits = 20;
 
-// DRBD, and Lockstep under protocol A or B, flush after each epoch anyway. A flush of one of two
-// Primaries also covers the writes of the other.
+// DRBD flushes after each epoch anyway, and no flush waits for a peer under protocol A or B. A
+// flush of one of two Primaries also covers the writes of the other.
 bool gains_by_fua(const volume& target) {
-    return target.options.disk_flushes &&
-           std::ranges::all_of(target.context.peers, [](const peer* each) {
-               return !each->link.up ||
-                      (each->net.protocol == options::protocol::c &&
-                       each->handshake.peer_is_lockstep() && !each->net.allow_two_primaries);
-           });
+    bool has_peer = false;
+    bool waits_for_peer = false;
+    for (const peer* each : target.context.peers) {
+        if (each->link.up &&
+            (!each->handshake.peer_is_lockstep() || each->net.allow_two_primaries)) {
+            return false;
+        }
+        has_peer |= each->link.up;
+        waits_for_peer |= each->link.up && each->net.protocol == options::protocol::c;
+    }
+    return target.options.disk_flushes && (waits_for_peer || !has_peer);
 }
 
 // False: the request is a flush that has nothing to do.
@@ -149,6 +154,9 @@ void write_path::leave_queue(volume& target, int error) {
 }
 
 bool write_path::cut_part(volume& target, io_request& from) {
+    if (context_.application_pool.available() == 0 && context_.has_send_buffer()) {
+        context_.application_pool.grow(context_.memory.buffered_requests_max);
+    }
     app_request* part = context_.application_pool.take();
     if (part == nullptr) {
         return false;

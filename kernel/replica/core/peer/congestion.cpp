@@ -37,6 +37,17 @@ std::string threshold_reached(const peer_volume& target, const options::net_opti
         return fmt::format("{} KiB in flight (congestion-fill)",
                            target.application_in_flight_sectors / 2);
     }
+    const resource_context& context = target.own.context;
+    if (const std::uint64_t limit = target.peer.link.buffer_bytes(); limit != 0) {
+        std::uint64_t bytes = 0;
+        target.peer.each_volume([&bytes](const peer_volume& each) {
+            bytes += each.application_in_flight_sectors * 512;
+        });
+        if (bytes >= limit ||
+            context.application_pool.in_use() >= context.memory.buffered_requests_max) {
+            return fmt::format("the send buffer is full with {} KiB (buffer-size)", bytes / 1024);
+        }
+    }
     if (target.own.disk->log != nullptr && target.own.disk->log->used() >= net.congestion_extents) {
         return fmt::format("{} extents in use (congestion-extents)", target.own.disk->log->used());
     }

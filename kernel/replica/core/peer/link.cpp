@@ -40,6 +40,7 @@ void link::start(bool resolves_conflicts) {
 void link::stop() {
     paused_by_.clear();
     sends_first_ = false;
+    buffer_bytes_ = 0;
     up = false;
     stalled_ = {};
     send_blocked_since = {never, never};
@@ -51,6 +52,9 @@ void link::stop() {
 outgoing_packet* link::begin(channel which) {
     if (!up) {
         return nullptr;
+    }
+    if (which == channel::data && context_.has_send_buffer()) {
+        output(which).make_room(3 * context_.memory.buffered_requests_max);
     }
     outgoing_packet* packet = output(which).take();
     if (packet == nullptr) {
@@ -273,6 +277,17 @@ void link::received_in_place(channel which, std::size_t count) {
     input_[index].put_in_place(count);
     const_byte_span nothing;
     consume(which, nothing);
+}
+
+void link::follow_options() {
+    const options::net_options& net = peer_.net;
+    const bool is_buffered =
+        up && net.protocol == options::protocol::a && peer_.handshake.peer_is_lockstep();
+    const std::uint64_t wanted = is_buffered ? std::uint64_t{net.buffer_size_sectors} * 512 : 0;
+    if (std::exchange(buffer_bytes_, wanted) != wanted) {
+        peer_.sockets.set_send_buffer(wanted);
+    }
+    output(channel::data).shrink();
 }
 
 void link::end_pause(volume_number by) {

@@ -31,6 +31,12 @@ public:
     // Both connections are closed, or about to be: forgets everything queued.
     void stop();
 
+    // Tells the host what the options now ask of this connection. It is called at the end of each
+    // event.
+    void follow_options();
+    // The host keeps up to so many bytes that count as sent, and that the socket has not taken.
+    std::uint64_t buffer_bytes() const { return buffer_bytes_; }
+
     // --- sending ---
     template <class X>
     void send(channel which, volume_number volume, wire::command code, const X& value) {
@@ -98,6 +104,7 @@ private:
     std::array<packet_queue, 2> output_;
     std::array<wire::packet_stream, 2> input_;
     std::array<bool, 2> stalled_{};
+    std::uint64_t buffer_bytes_ = 0;
     unsigned data_holds_ = 0;
     bool sends_first_ = false;
     std::set<volume_number> paused_by_;

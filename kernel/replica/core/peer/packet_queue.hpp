@@ -43,6 +43,10 @@ public:
 
     // Takes a packet to fill; null when there are too many, since the peer takes nothing any more.
     outgoing_packet* take() { return pool_.take(); }
+    bool make_room(std::size_t packets_max) {
+        return pool_.available() > 0 || pool_.grow(packets_max);
+    }
+    void shrink() { pool_.shrink(); }
     void push(outgoing_packet& packet);
     // Nothing comes between the packets of a train: what is pushed meanwhile waits for its end.
     void push_to_train(outgoing_packet& packet);

@@ -49,7 +49,8 @@ bool transfer_log::make_room() {
     if (pool_.available() < least) {
         join_conflicted();
     }
-    if (pool_.available() >= least) {
+    if (pool_.available() >= least ||
+        (context_.has_send_buffer() && pool_.grow(2 * context_.memory.buffered_requests_max))) {
         return true;
     }
     room_wanted_ = true;
@@ -225,7 +226,9 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack, const for_
                         oldest != nullptr ? oldest->writes : 0));
         return;
     }
+    last_progress_ = context_.now();
     retire(*oldest, on_stable);
+    pool_.shrink();
 }
 
 void transfer_log::retire(epoch& which, const for_write& on_stable) {
@@ -259,6 +262,7 @@ void transfer_log::give_up_peer() {
         }
         pool_.give_back(*oldest);
     }
+    pool_.shrink();
     for (auto& [number, each] : context_.volumes) {
         write_conflicts::give_up_postponed(*each);
     }

@@ -128,6 +128,8 @@ public:
     bool drained() const;
     // Since when the peer owes the answer to a write or a barrier, for ko-count; `never` if none.
     instant oldest_sent() const;
+    // When the peer has last acknowledged an epoch.
+    instant last_progress() const { return last_progress_; }
     std::uint32_t epochs_open() const { return static_cast<std::uint32_t>(epochs_.size()); }
 
 private:
@@ -147,6 +149,7 @@ private:
     epoch* unsent_ = nullptr; // the oldest whose barrier has not been sent
     timer put_off_;           // ends the waiting of barriers for a next write
     std::uint32_t next_number_ = 0;
+    instant last_progress_ = 0;
     bool room_wanted_ = false;
 };
 

@@ -83,6 +83,12 @@ bool open_write_list::write_arrives(peer_request& write) {
               sender.writes.stream_position,
               own.membership.recipients};
     writes_.push_back(*added);
+    // The leader's PEER_ACK also waits for a distant peer.
+    if (is_full() && std::ranges::any_of(resource_.peers, [](const peer* each) {
+            return each->net.protocol == options::protocol::a;
+        })) {
+        pool_.grow(2 * resource_.memory.buffered_requests_max);
+    }
     if (is_full() || device.state.disk == disk::inconsistent) {
         protocol_of(resource_).write_received(write);
     }
@@ -98,6 +104,7 @@ void open_write_list::peer_ack_received(peer& sender, const wire::peer_ack& ack)
                                                      (ack.nodes & bit_of(*each)) != 0);
         }
     }
+    pool_.shrink();
 }
 
 void open_write_list::give_up(volume& device) {
@@ -107,6 +114,7 @@ void open_write_list::give_up(volume& device) {
         }
         forget(write);
     });
+    pool_.shrink();
 }
 
 void open_write_list::mark_for(peer_volume& peer_device) {
