@@ -183,6 +183,7 @@ constexpr std::array net_words{
               "yes",
               true},
     word_of_9{"buffer-size", {}},
+    word_of_9{"compress", {}},
     word_of_9{"load-balance-paths", other_driver},
     word_of_9{"rdma-ctrl-rcvbuf-size", other_driver},
     word_of_9{"rdma-ctrl-sndbuf-size", other_driver},

@@ -1,12 +1,13 @@
 pkg_check_modules(LIBURING REQUIRED IMPORTED_TARGET liburing)
+pkg_check_modules(LIBZSTD REQUIRED IMPORTED_TARGET libzstd)
 
 lockstep_room(kernel/host
   SOURCES backing_disk.cpp claims.cpp cpu_latency.cpp discard_server.cpp disk_pieces.cpp event_loop.cpp fault_injection.cpp helper_calls.cpp keeper.cpp keeper_job.cpp keeper_message.cpp keeper_operations.cpp
           keeper_process.cpp open_disk.cpp helper_run.cpp peer_link.cpp link_listener.cpp link_setup.cpp
           link_stream.cpp late_acks.cpp socket_address.cpp log_queue.cpp log_record.cpp log_writer.cpp locked_memory.cpp
-          replica_link.cpp replica_ports.cpp send_buffer.cpp
+          replica_link.cpp replica_ports.cpp send_buffer.cpp link_compression.cpp compressed_frames.cpp
           resync_marks.cpp run_note.cpp succession.cpp discard_guarantee.cpp volume_disks.cpp
           undo_gate.cpp undo_server.cpp tls_link.cpp tls_loader.cpp tls_stream.cpp mapper_table.cpp
   DEPENDS kernel/base kernel/format kernel/options kernel/replica kernel/state kernel/tls
   LIBRARIES tl::expected
-  PRIVATE PkgConfig::LIBURING fmt::fmt)
+  PRIVATE PkgConfig::LIBURING PkgConfig::LIBZSTD fmt::fmt)

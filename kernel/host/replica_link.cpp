@@ -8,7 +8,11 @@ replica_link::replica_link(event_loop& loop, peer_link::on_log log)
     : buffer_(
           loop, *this,
           {[this] { wire_.want_send(channel::data); }, [this] { wire_.send_now(channel::data); }}),
-      wire_(loop, buffer_, std::move(log)) {}
+      compression_(buffer_,
+                   [log](const error& why) {
+                       log(replica::log_level::error, "protocol error from the peer: " + why.what);
+                   }),
+      wire_(loop, compression_, std::move(log)) {}
 
 void replica_link::disconnect() {
     peer_.reset();
@@ -22,6 +26,7 @@ void replica_link::open_link(const options::net_options& net) {
 
 void replica_link::close_link() {
     wire_.close();
+    compression_.reset();
     buffer_.reset();
 }
 

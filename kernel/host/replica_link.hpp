@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "kernel/host/link_compression.hpp"
 #include "kernel/host/link_stream.hpp"
 #include "kernel/host/peer_link.hpp"
 #include "kernel/host/send_buffer.hpp"
@@ -29,6 +30,9 @@ public:
     void close_link() override;
     void want_send(replica::channel which) override;
     void set_send_buffer(std::uint64_t bytes) override { buffer_.set_limit(bytes); }
+    void send_frames_from(std::uint64_t offset) override { compression_.send_frames_from(offset); }
+    void set_compression(bool is_on) override { compression_.set_compression(is_on); }
+    void receive_frames() override { compression_.receive_frames(); }
     void want_receive(replica::channel which) override { wire_.want_receive(which); }
 
 private:
@@ -44,6 +48,7 @@ private:
     std::optional<replica::peer_handle> peer_;
     // The bytes pass these in order on their way to the peer.
     send_buffer buffer_;
+    link_compression compression_;
     peer_link wire_;
 };
 

@@ -117,6 +117,7 @@ struct net_options {
     std::string verify_alg;
     bool use_rle = true;
     std::uint32_t buffer_size_sectors = 256 << 11;
+    bool compress = false;
     bool tls = false;
     std::string peer_name; // in its certificate, alternatives after commas; empty: its address
     // Kept for `show` and adjust only; the table says why it changes nothing here.

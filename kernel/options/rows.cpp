@@ -340,6 +340,7 @@ constexpr std::array net_rows_for_tls{
 constexpr std::array net_rows_for_distance{
     number_row(N, "buffer-size", "524288s", 0, 33554432, 's', "bytes",
                "Memory for writes that a protocol A connection has not sent yet."),
+    boolean_row(N, "compress", "no", "Compress what this node sends, by zstd."),
 };
 
 constexpr std::array peer_device_rows_of_9{

@@ -113,6 +113,7 @@ enum class command : std::uint16_t {
     remote_log_order = 0x4c18,
     remote_log_receipt = 0x4c19,
     remote_log_ranges = 0x4c1a,
+    frames_follow = 0x4c1b,
     initial_meta = 0xfff1,
     initial_data = 0xfff2,
     connection_features = 0xfffe,

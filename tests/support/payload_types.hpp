@@ -254,6 +254,7 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
     case enable_replication:
 
         return visit(payload_type<unused_payload>{});
+    case frames_follow:
     case unplug_remote:
     case disconnect:
     case ping:

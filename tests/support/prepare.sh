@@ -38,7 +38,7 @@ progress() {
 }
 
 core_packages="cmake ninja-build pkg-config
-  libfmt-dev libexpected-dev libxxhash-dev libcli11-dev nlohmann-json3-dev liburing-dev libqb-dev
+  libfmt-dev libexpected-dev libxxhash-dev libzstd-dev libcli11-dev nlohmann-json3-dev liburing-dev libqb-dev
   libssl-dev libblkid-dev libmount-dev libcpg-dev libquorum-dev libcmap-dev libsystemd-dev libxml2-dev"
 demo_packages="$core_packages clang lld"
 build_packages="$core_packages build-essential ccache libmicrohttpd-dev libncurses-dev libcmocka-dev

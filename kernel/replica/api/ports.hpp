@@ -116,6 +116,11 @@ public:
     virtual void want_receive(channel which) = 0;
     // Until the link is closed, the data connection may take so many bytes beyond the socket's.
     virtual void set_send_buffer(std::uint64_t /*bytes*/) {}
+    // What the data connection sends travels in frames, from that byte of its stream on.
+    virtual void send_frames_from(std::uint64_t /*offset*/) {}
+    virtual void set_compression(bool /*is_on*/) {}
+    // Called from inside peer_handle::receive(), which takes no further byte: frames follow.
+    virtual void receive_frames() {}
 };
 
 class ports {

@@ -40,7 +40,8 @@ void link::start(bool resolves_conflicts) {
 void link::stop() {
     paused_by_.clear();
     sends_first_ = false;
-    buffer_bytes_ = 0;
+    buffer_bytes_ = sent_bytes_ = 0;
+    sends_frames_ = compresses_ = false;
     up = false;
     stalled_ = {};
     send_blocked_since = {never, never};
@@ -190,6 +191,7 @@ void link::sent(channel which, std::size_t bytes) {
     if (!up || bytes == 0) {
         return;
     }
+    sent_bytes_ += which == channel::data ? bytes : 0;
     output(which).sent(bytes, peer_.sent);
     send_blocked_since[index] = output(which).empty() ? never : context_.now();
     if (which == channel::data) {
@@ -220,6 +222,11 @@ void link::consume(channel which, const_byte_span& bytes) {
         case wire::packet_stream::step::more:
             return;
         case wire::packet_stream::step::packet:
+            if (stream.head().code == wire::command::frames_follow) {
+                peer_.sockets.receive_frames();
+                stalled_[index] = true;
+                return;
+            }
             peer_.receiver.packet(which, stream.head(), stream.payload());
             break;
         case wire::packet_stream::step::data:
@@ -286,6 +293,15 @@ void link::follow_options() {
     const std::uint64_t wanted = is_buffered ? std::uint64_t{net.buffer_size_sectors} * 512 : 0;
     if (std::exchange(buffer_bytes_, wanted) != wanted) {
         peer_.sockets.set_send_buffer(wanted);
+    }
+    const bool compresses =
+        net.compress && peer_.is_connected() && peer_.handshake.peer_knows(rule_decompresses);
+    if (compresses && !std::exchange(sends_frames_, true)) {
+        send_empty(channel::data, 0, wire::command::frames_follow);
+        peer_.sockets.send_frames_from(sent_bytes_ + queued_bytes(channel::data));
+    }
+    if (std::exchange(compresses_, compresses) != compresses) {
+        peer_.sockets.set_compression(compresses);
     }
     output(channel::data).shrink();
 }

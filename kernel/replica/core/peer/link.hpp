@@ -105,6 +105,9 @@ private:
     std::array<wire::packet_stream, 2> input_;
     std::array<bool, 2> stalled_{};
     std::uint64_t buffer_bytes_ = 0;
+    std::uint64_t sent_bytes_ = 0; // on the data connection
+    bool sends_frames_ = false;
+    bool compresses_ = false;
     unsigned data_holds_ = 0;
     bool sends_first_ = false;
     std::set<volume_number> paused_by_;

@@ -1,0 +1,142 @@
+// The send buffer and the compression, between a user with a stream of bytes and a slow socket.
+#include <algorithm>
+#include <random>
+#include <vector>
+
+#include "kernel/host/link_compression.hpp"
+#include "kernel/host/send_buffer.hpp"
+#include "unit/cmocka.hpp"
+
+namespace {
+
+using namespace lockstep;
+using namespace lockstep::host;
+using replica::channel;
+using bytes = std::vector<std::byte>;
+
+constexpr std::size_t mib = 1 << 20;
+
+bytes stream_of(std::size_t size, unsigned values) {
+    std::mt19937 random(values);
+    bytes made(size);
+    std::ranges::generate(made, [&] { return static_cast<std::byte>(random() % values); });
+    return made;
+}
+
+struct user final : link_user {
+    void link_established(bool) override {}
+    void link_lost(channel, int) override { is_lost = true; }
+    std::size_t receive(channel, const_byte_span some) override {
+        some = some.first(std::min({some.size(), takes_at_once, stops_at - received.size()}));
+        received.insert(received.end(), some.begin(), some.end());
+        return some.size();
+    }
+    byte_span receive_target(channel) override { return {}; }
+    void received_in_place(channel, std::size_t) override {}
+    std::size_t gather(channel, std::span<replica::output_segment> segments) override {
+        segments[0] = {stream.data() + done, std::min<std::size_t>(stream.size() - done, 50'000)};
+        return done < stream.size() ? 1 : 0;
+    }
+    void sent(channel, std::size_t count) override { done += count; }
+
+    bytes stream;
+    std::size_t done = 0;
+    bytes received;
+    std::size_t takes_at_once = 30'000;
+    std::size_t stops_at = SIZE_MAX;
+    bool is_lost = false;
+};
+
+// Moves at most so many bytes to `wire`.
+void drain(link_user& from, bytes& wire, std::size_t most = SIZE_MAX) {
+    std::array<replica::output_segment, 8> segments;
+    while (most > 0 && from.gather(channel::data, segments) > 0) {
+        const std::size_t count = std::min({segments[0].size, most, std::size_t{7001}});
+        wire.insert(wire.end(), segments[0].bytes, segments[0].bytes + count);
+        from.sent(channel::data, count);
+        most -= count;
+    }
+}
+
+void a_buffer_takes_a_burst_up_to_its_limit_and_keeps_the_order(void**) {
+    const auto loop = std::move(*event_loop::create());
+    user sender;
+    sender.stream = stream_of(12 * mib, 256);
+    send_buffer buffer(*loop, sender, {[] {}, [] {}});
+    const auto fill = [&] {
+        for (std::size_t before = SIZE_MAX; std::exchange(before, sender.done) != sender.done;) {
+            loop->run_once(0);
+        }
+    };
+    bytes wire;
+    drain(buffer, wire, 1000);
+    assert_int_equal(sender.done, 1000);
+    buffer.set_limit(5 * mib);
+    fill();
+    assert_int_equal(sender.done, 1000 + 5 * mib);
+    drain(buffer, wire, 3 * mib);
+    fill();
+    assert_int_equal(sender.done, 1000 + 8 * mib);
+    buffer.set_limit(0);
+    drain(buffer, wire);
+    assert_true(wire == sender.stream);
+}
+
+// The size on the wire of a stream that switches to frames after 1000 bytes.
+std::size_t transferred(const bytes& stream, bool compresses) {
+    user sender;
+    user receiver;
+    sender.stream = stream;
+    link_compression out(sender, {});
+    link_compression in(receiver, {});
+    out.send_frames_from(1000);
+    out.set_compression(compresses);
+    bytes wire;
+    drain(out, wire);
+    receiver.stops_at = 1000;
+    const_byte_span rest = const_byte_span(wire).subspan(in.receive(channel::data, wire));
+    in.receive_frames();
+    receiver.stops_at = SIZE_MAX;
+    while (!rest.empty()) {
+        rest = rest.subspan(
+            in.receive(channel::data, rest.first(std::min<std::size_t>(rest.size(), 65536))));
+    }
+    assert_true(receiver.received == stream);
+    return wire.size();
+}
+
+void compression_shrinks_what_it_can_and_barely_grows_the_rest(void**) {
+    assert_in_range(transferred(stream_of(mib, 4), true), mib / 4, mib / 2);
+    assert_in_range(transferred(stream_of(mib, 4), false), mib, mib + 200);
+    assert_in_range(transferred(stream_of(mib, 256), true), mib, mib + 200);
+}
+
+void after_incompressible_data_some_frames_are_not_tried(void**) {
+    bytes stream = stream_of(4 * mib, 256);
+    stream.resize(8 * mib);
+    assert_in_range(transferred(stream, true), 4 * mib + 100'000, 4 * mib + 33 * 50'000);
+}
+
+void a_malformed_frame_ends_the_link(void**) {
+    for (const bytes& frame :
+         {bytes(4, std::byte{0x7f}), bytes{std::byte{0x80}, {}, {}, std::byte{1}, std::byte{7}}}) {
+        user receiver;
+        std::string reason;
+        link_compression in(receiver, [&reason](const error& why) { reason = why.what; });
+        in.receive_frames();
+        in.receive(channel::data, frame);
+        assert_true(receiver.is_lost && reason.starts_with("a frame"));
+    }
+}
+
+} // namespace
+
+int main() {
+    const CMUnitTest tests[] = {
+        cmocka_unit_test(a_buffer_takes_a_burst_up_to_its_limit_and_keeps_the_order),
+        cmocka_unit_test(compression_shrinks_what_it_can_and_barely_grows_the_rest),
+        cmocka_unit_test(after_incompressible_data_some_frames_are_not_tried),
+        cmocka_unit_test(a_malformed_frame_ends_the_link),
+    };
+    return cmocka_run_group_tests(tests, nullptr, nullptr);
+}
