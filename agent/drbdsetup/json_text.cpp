@@ -118,8 +118,12 @@ json connection_json(const control::snapshot& whole, const control::connection_s
     const auto& named = from.peer;
     json peer_devices = json::array();
     for (const control::volume_snapshot& volume : whole.volumes) {
-        peer_devices.push_back(
-            peer_device_json(from.peer_device(volume.volume), volume.size_sectors / 2));
+        const control::peer_device_snapshot& device = from.peer_device(volume.volume);
+        peer_devices.push_back(peer_device_json(device, volume.size_sectors / 2));
+        if (from.net.protocol != options::protocol::c) {
+            peer_devices.back()["lag-bytes"] = device.lag_bytes;
+            peer_devices.back()["lag-seconds"] = static_cast<double>(device.lag_ms) / 1000;
+        }
     }
     json all = {{"peer-node-id", named ? named->node_id : 0},
                 {"name", named ? named->name : "peer"},

@@ -107,7 +107,7 @@ private:
     void device(const control::volume_snapshot& volume);
     void device_statistics(const control::volume_snapshot& volume);
     void connection(const control::connection_snapshot& shown);
-    void peer_device(const control::peer_device_snapshot& volume);
+    void peer_device(const control::peer_device_snapshot& volume, bool is_asynchronous);
     void tell_reason(const std::string& waiting_for);
     void in_words();
     bool all_of_9() const { return style_.verbose && from_.numbered; }
@@ -255,12 +255,12 @@ void painter::connection(const control::connection_snapshot& shown) {
     tell_reason(shown.security_warning);
     if (style_.verbose || style_.statistics || connected) {
         for (const control::peer_device_snapshot& each : shown.peer_devices) {
-            peer_device(each);
+            peer_device(each, shown.net.protocol != options::protocol::c);
         }
     }
 }
 
-void painter::peer_device(const control::peer_device_snapshot& volume) {
+void painter::peer_device(const control::peer_device_snapshot& volume, bool is_asynchronous) {
     const state::connection replication = volume.state.connection;
     int indent = 4;
     if (style_.verbose || !alone_) {
@@ -284,6 +284,11 @@ void painter::peer_device(const control::peer_device_snapshot& volume) {
         }
         if (volume.progress.running && volume.progress.total_bits != 0) {
             field(indent, "done", control::percent_done(volume.progress));
+        }
+        if (is_asynchronous && volume.lag_bytes != 0) {
+            field(indent, "lag-kib", (volume.lag_bytes + 1023) / 1024);
+            field(indent, "lag-seconds",
+                  fmt::format("{:.1f}", static_cast<double>(volume.lag_ms) / 1000));
         }
         const std::string paused = control::resync_suspended_words(volume);
         if (style_.verbose || paused != "no") {

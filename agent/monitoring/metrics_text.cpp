@@ -113,6 +113,10 @@ void add_peer_device(metrics& to, const control::peer_device_snapshot& from,
     to.counter("drbd_peerdevice_sent_bytes", "Data sent to the peer", labels, from.sent_kib * kib);
     to.counter("drbd_peerdevice_received_bytes", "Data received from the peer", labels,
                from.received_kib * kib);
+    to.gauge("lockstep_peerdevice_lag_bytes",
+             "Writes that the Secondary of the two has not flushed", labels, from.lag_bytes);
+    to.gauge("lockstep_peerdevice_lag_seconds", "Age of the oldest of those writes", labels,
+             from.lag_ms / 1000);
     to.gauge("lockstep_peerdevice_pending", "Requests that the peer has not answered", labels,
              from.pending);
     to.gauge("lockstep_peerdevice_unacked", "Requests of the peer that are not answered yet",

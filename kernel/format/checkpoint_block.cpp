@@ -62,6 +62,7 @@ void each_scalar(auto& value, auto use) {
     use(value.valid_for[1]);
     use(value.remote_log_id);
     use(value.remote_log_peers);
+    use(value.complete_until);
 }
 
 // The raw CRC of such a sector is zero, as that of an empty one.

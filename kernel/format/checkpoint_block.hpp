@@ -3,7 +3,8 @@
 // recognizes it only while its padding is zero.
 //
 //   sector 0   log magic | "L1", sum of sector 1 u16 | CRC | "initialized" | 0 u16 | counters
-//   sector 1   31 x bitmap time u64 | 2 UUIDs u64 | remote log: id u64, peers u32 | zeros | raw
+//   sector 1   31 x bitmap time u64 | 2 UUIDs u64 | remote log: id u64, peers u32 |
+//              complete until u64 | zeros | raw
 //   CRC-32C of this sector, little-endian
 //
 // DRBD ignores an initialized block. Sector 1 adds nothing to the CRC of the block, so the block
@@ -43,8 +44,11 @@ struct checkpoint_block {
     // leave this disk different from its own (kernel/replica/core/peer/remote_log.hpp).
     std::uint64_t remote_log_id = 0;
     std::uint32_t remote_log_peers = 0;
+    // An asynchronous copy has all that was written before this time, in seconds since 1970. Only
+    // reports use it.
+    std::uint64_t complete_until = 0;
 
-    bool depends_on_uuid() const { return remote_log_peers != 0; }
+    bool depends_on_uuid() const { return remote_log_peers != 0 || complete_until != 0; }
     // Without the values that do not hold for a superblock with this current UUID.
     checkpoint_block checked_against(std::uint64_t current_uuid) const;
 

@@ -170,4 +170,20 @@ result<remote_log_receipt> decode(command code, const_byte_span payload, const p
     return take_each(code, payload, rules, value.number).map([&value] { return value; });
 }
 
+std::size_t encoded_bytes(const lag_notice&, const protocol& rules) {
+    return fixed_bytes(command::lag_notice, rules);
+}
+
+void encode(byte_writer& to, const lag_notice& value, const protocol&) {
+    put_each(to, value.bytes, value.milliseconds);
+}
+
+template <>
+result<lag_notice> decode(command code, const_byte_span payload, const protocol& rules) {
+    lag_notice value;
+    return take_each(code, payload, rules, value.bytes, value.milliseconds).map([&value] {
+        return value;
+    });
+}
+
 } // namespace lockstep::wire

@@ -147,4 +147,17 @@ void encode(byte_writer& to, const remote_log_receipt& value, const protocol& ru
 template <>
 result<remote_log_receipt> decode(command code, const_byte_span payload, const protocol& rules);
 
+// What the receiver has not flushed of the Primary's writes, and the age of the oldest of them.
+struct lag_notice {
+    std::uint64_t bytes = 0;
+    std::uint64_t milliseconds = 0;
+
+    bool operator==(const lag_notice&) const = default;
+};
+
+std::size_t encoded_bytes(const lag_notice& value, const protocol& rules);
+void encode(byte_writer& to, const lag_notice& value, const protocol& rules);
+template <>
+result<lag_notice> decode(command code, const_byte_span payload, const protocol& rules);
+
 } // namespace lockstep::wire

@@ -114,6 +114,7 @@ enum class command : std::uint16_t {
     remote_log_receipt = 0x4c19,
     remote_log_ranges = 0x4c1a,
     frames_follow = 0x4c1b,
+    lag_notice = 0x4c1c,
     initial_meta = 0xfff1,
     initial_data = 0xfff2,
     connection_features = 0xfffe,

@@ -36,6 +36,8 @@ peer_device_snapshot to_peer_device(const replica::volume_status& volume, replic
     made.peer_changed_since = from.peer_changes.since;
     made.peer_changed_kib = from.peer_changes.blocks * 4;
     made.peer_reported_at = from.peer_changes.reported_at;
+    made.lag_bytes = from.lag_bytes;
+    made.lag_ms = from.lag_ms;
     made.congested = from.congested;
     made.progress = to_snapshot(from.progress);
     return made;
@@ -48,6 +50,7 @@ volume_snapshot to_snapshot(const replica::volume_status& from) {
     made.state = from.state;
     made.is_detaching = from.is_detaching;
     made.has_quorum = from.has_quorum;
+    made.complete_until = from.complete_until;
     made.may_lack_writes = from.may_lack_writes;
     made.attached = from.attached;
     made.disk = from.disk_options;

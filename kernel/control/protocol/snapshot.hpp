@@ -76,6 +76,8 @@ struct volume_snapshot {
     char write_ordering = 'f'; // b, f, d or n
     std::string undo_file;     // where a split-brain repair saves the blocks that it overwrites
     std::uint64_t undo_kib_max = 0;
+    // An asynchronous copy has all that was written before this time; 0 means unknown.
+    std::uint64_t complete_until = 0;
     bool al_suspended = false;
     std::uint64_t disk_silent_ms = 0;  // the disk was asked for something and does not answer
     std::string waiting_for;           // why something waits, in words
@@ -105,6 +107,10 @@ struct peer_device_snapshot {
     std::uint64_t peer_changed_since = 0;
     std::uint64_t peer_changed_kib = 0;
     std::uint64_t peer_reported_at = 0;
+    // The writes that the Secondary of the two has not flushed, and the age of the oldest one. A
+    // Secondary knows that only under protocol A.
+    std::uint64_t lag_bytes = 0;
+    std::uint64_t lag_ms = 0;
     bool congested = false; // the send buffer is full
     progress_snapshot progress;
 

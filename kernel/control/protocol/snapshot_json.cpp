@@ -62,6 +62,7 @@ constexpr auto volume_table = std::make_tuple(
     named{"disk-unreadable", &volume_snapshot::disk_unreadable},
     named{"disk-errors", &volume_snapshot::disk_errors},
     named{"may-lack-writes", &volume_snapshot::may_lack_writes},
+    named{"complete-until", &volume_snapshot::complete_until},
     named{"waiting-for", &volume_snapshot::waiting_for});
 
 constexpr auto peer_device_table =
@@ -78,6 +79,8 @@ constexpr auto peer_device_table =
                     named{"peer-changed-since", &peer_device_snapshot::peer_changed_since},
                     named{"peer-changed-kib", &peer_device_snapshot::peer_changed_kib},
                     named{"peer-reported-at", &peer_device_snapshot::peer_reported_at},
+                    named{"lag-bytes", &peer_device_snapshot::lag_bytes},
+                    named{"lag-ms", &peer_device_snapshot::lag_ms},
                     named{"congested", &peer_device_snapshot::congested});
 
 constexpr auto connection_table = std::make_tuple(

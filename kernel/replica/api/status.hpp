@@ -48,6 +48,8 @@ struct peer_volume_status {
     bool has_differences = false; // a verify or a scrub has marked some of that
     std::uint64_t changed_since = 0;
     replica::peer_changes peer_changes;
+    std::uint64_t lag_bytes = 0; // see core/peer/lag.hpp
+    std::uint64_t lag_ms = 0;
     bool congested = false;
     std::uint64_t bitmap_uuid = 0;
     progress_status progress;
@@ -77,6 +79,7 @@ struct volume_status {
     std::uint64_t history_uuid[2] = {0, 0};
     std::uint64_t device_uuid = 0;
     std::uint32_t metadata_flags = 0;
+    std::uint64_t complete_until = 0; // see format::checkpoint_block
 
     // Counters of /proc/drbd: ns nr dw dr in KiB, al bm in writes, lo pe ua ap in requests.
     std::uint64_t written_kib = 0;

@@ -48,6 +48,9 @@ peer_volume_status view_peer_volume(const peer_volume& there) {
     out.application_in_flight_sectors = there.application_in_flight_sectors;
     out.resync_in_flight_sectors = there.run.in_flight_sectors;
     out.congested = there.peer.link.queued_bytes(channel::data) > (1U << 20);
+    const wire::lag_notice lag = there.lag.lag();
+    out.lag_bytes = lag.bytes;
+    out.lag_ms = lag.milliseconds;
     out.progress = progress_of(there);
     return out;
 }
@@ -100,6 +103,7 @@ volume_status view_volume(const machinery& all, const volume& target) {
         out.history_uuid[1] = super.uuids.history[1];
         out.device_uuid = super.device_uuid;
         out.metadata_flags = super.flags;
+        out.complete_until = target.disk->checkpoint_block.complete_until;
         out.al_writes = target.disk->log_writes;
         out.bm_writes = target.disk->bitmap_writes;
     }

@@ -122,6 +122,7 @@ void machinery::settle(volume& target) {
         each->remote_log.settle();
         each->held_log.settle();
         each->crash_marks.settle();
+        each->lag.settle();
     }
     writes.retry_remote_log(target);
     if (std::exchange(target.check_gate, false)) {

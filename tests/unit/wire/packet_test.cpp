@@ -238,6 +238,7 @@ void every_command_has_a_name_and_a_socket(void**) {
                                  command::remote_log_receipt,
                                  command::remote_log_ranges,
                                  command::frames_follow,
+                                 command::lag_notice,
                                  command::security_notice};
     for (unsigned value = 0; value <= UINT16_MAX; ++value) {
         const command code{static_cast<std::uint16_t>(value)};

@@ -15,6 +15,7 @@
 #include "kernel/replica/core/integrity/divergence.hpp"
 #include "kernel/replica/core/peer/crash_marks.hpp"
 #include "kernel/replica/core/peer/held_log.hpp"
+#include "kernel/replica/core/peer/lag.hpp"
 #include "kernel/replica/core/peer/range_checksums.hpp"
 #include "kernel/replica/core/peer/rate_marks.hpp"
 #include "kernel/replica/core/peer/remote_log.hpp"
@@ -106,6 +107,7 @@ struct peer_volume {
 
     // --- under way ---
     peer_counters counters;
+    lag_meter lag{*this};
     // The peer's cache may hold writes that no open epoch covers: from an earlier connection, from
     // the time when our disk counted, or from its own time as Primary.
     bool may_cache_writes = false;

@@ -322,16 +322,25 @@ bool receiver::meta_channel(const arrival& packet) {
     // What the peer had sent before it removed its volume answers nothing any more.
     if (peer_volume* const target = addressed(packet.head, log_level::info);
         target != nullptr && !target->lacks_it()) {
-        if (packet.head.code == command::remote_log_receipt) {
-            return packet.to(target->remote_log, &remote_log::receipt_received);
-        }
-        if (packet.head.code == command::rs_equal_blocks) {
-            return packet.to(peer_.resync, &resync_runner::equal_blocks_received, *target);
-        }
-        packet.as<wire::block_ack>(
-            [&](const auto& ack) { is_known = acknowledgement(packet.head.code, *target, ack); });
+        is_known = volume_answer(packet, *target);
     }
     return is_known;
+}
+
+bool receiver::volume_answer(const arrival& packet, peer_volume& target) {
+    bool is_known = true;
+    switch (packet.head.code) {
+    case command::remote_log_receipt:
+        return packet.to(target.remote_log, &remote_log::receipt_received);
+    case command::rs_equal_blocks:
+        return packet.to(peer_.resync, &resync_runner::equal_blocks_received, target);
+    case command::lag_notice:
+        return packet.to(target.lag, &lag_meter::notice_received);
+    default:
+        packet.as<wire::block_ack>(
+            [&](const auto& ack) { is_known = acknowledgement(packet.head.code, target, ack); });
+        return is_known;
+    }
 }
 
 bool receiver::acknowledgement(command code, peer_volume& target, const wire::block_ack& ack) {

@@ -38,6 +38,7 @@ private:
     bool data_channel(const arrival& packet);
     bool meta_channel(const arrival& packet);
     bool volume_packet(const arrival& packet, peer_volume& target);
+    bool volume_answer(const arrival& packet, peer_volume& target);
     bool acknowledgement(wire::command code, peer_volume& target, const wire::block_ack& ack);
     void during_handshake(const arrival& packet);
     void packet_for_missing(const arrival& packet);

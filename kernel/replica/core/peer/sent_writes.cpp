@@ -187,6 +187,7 @@ void sent_writes::mark_out_of_sync(app_request& write) {
     half.settles_block = false;
     write.disk_was_lost = !target.has_disk();
     if (target.disk != nullptr && target.state.disk > disk::failed) {
+        peer_.of(target).lag.write_missed(write.begun);
         peer_.of(target).remote_log.mark(write);
     }
     context_.plane->writes.peer_missed_write(peer_.of(target));
