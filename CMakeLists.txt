@@ -67,12 +67,12 @@ set(LOCKSTEP_ROOMS
     daemon/cib daemon/corosync daemon/engines daemon/fencing daemon/promoter
     daemon/store daemon/control daemon/handlers daemon/fence_handlers daemon/scores daemon/forecast
     daemon/resources daemon/apply daemon/address daemon/supervision daemon/probes
-    daemon/cman daemon/doctor daemon/setup daemon/recipe
+    daemon/cman daemon/doctor daemon/setup daemon/recipe daemon/takeover
     daemon
     ocf conf doc/man)
 if(LOCKSTEP_CORE)
   list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/divergence daemon/cib daemon/scores
-       daemon/forecast daemon/fence_handlers daemon/cman daemon/doctor daemon/setup daemon/recipe ocf doc/man)
+       daemon/forecast daemon/fence_handlers daemon/cman daemon/doctor daemon/setup daemon/recipe daemon/takeover ocf doc/man)
 endif()
 foreach(room IN LISTS LOCKSTEP_ROOMS)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
@@ -91,7 +91,8 @@ add_custom_target(programs DEPENDS lockstep-engine lockstep-notify lockstep-scop
                   drbdsetup lockstepd lockstep lockstep-address lockstep-unmount)
 if(NOT LOCKSTEP_CORE)
   add_dependencies(programs lockstep-fence-handler lockstep-promotion-scores lockstep-stonith lockstep-ocf-drbd
-                   lockstep-forecast lockstep-exporter check_drbd drbdmon lockstep-setup lockstep-scrub lockstep-divergence manual)
+                   lockstep-forecast lockstep-exporter check_drbd drbdmon lockstep-setup lockstep-scrub lockstep-divergence
+                   lockstep-takeover manual)
 endif()
 
 if(LOCKSTEP_TESTS)

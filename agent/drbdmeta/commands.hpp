@@ -42,6 +42,7 @@ outcome apply_al(const session& with);
 outcome check_resize(const session& with);
 outcome repair_md(const session& with);
 outcome dump_superblock(const session& with);
+outcome roll_back(const session& with);
 outcome forget_peer(const session& with);
 outcome set_max_peers(const session& with);
 

@@ -144,9 +144,10 @@ int run_setup(const CLI::App& command) {
     std::error_code code;
     const auto here = std::filesystem::read_symlink("/proc/self/exe", code);
     const std::string& name = command.get_name();
-    const std::string program =
-        here.parent_path().parent_path() / "lib/lockstep" /
-        (name == "scrub" || name == "divergence" ? "lockstep-" + name : "lockstep-setup");
+    const std::string program = here.parent_path().parent_path() / "lib/lockstep" /
+                                (name == "scrub" || name == "divergence"    ? "lockstep-" + name
+                                 : name == "takeover" || name == "rollback" ? "lockstep-takeover"
+                                                                            : "lockstep-setup");
     std::vector<std::string> words = command.remaining();
     words.insert(words.begin(), {program, command.get_name()});
     std::vector<char*> given;
@@ -256,6 +257,8 @@ int main(int argc, char** argv) try {
           std::pair("scrub", "compares all replicas, and repairs by majority"),
           std::pair("divergence",
                     "describes a split brain, and shows the data that its repair discarded"),
+          std::pair("takeover", "makes a distant copy Primary after the loss of the other site"),
+          std::pair("rollback", "returns a sync target to its last consistent state"),
           std::pair("from-cman", "converts a cluster.conf")}) {
         CLI::App* const made = program.add_subcommand(name, about);
         made->set_help_flag();

@@ -44,7 +44,7 @@ also_named(lockstep-exporter.8 check_drbd.8 lockstep-exporter.service.8)
 also_named(drbdlinks.8 drbdlinks.conf.5 ocf_lockstep_drbdlinks.7 ocf_tummy_drbdlinks.7)
 also_named(ocf_lockstep_service.7 ocf_lockstep_tickle.7)
 also_named(ocf_lockstep_drbd.7 ocf_linbit_drbd.7)
-also_named(lockstep.8 lockstep-divergence.8 lockstep-scrub.8 lockstep-scrub.service.8 lockstep-scrub.timer.8)
+also_named(lockstep.8 lockstep-divergence.8 lockstep-takeover.8 lockstep-scrub.8 lockstep-scrub.service.8 lockstep-scrub.timer.8)
 also_named(lockstep.8 lockstep-setup.8 lockstep-notify.8 notify.sh.8 notify-split-brain.sh.8
            notify-out-of-sync.sh.8 notify-io-error.sh.8 notify-pri-lost.sh.8
            notify-pri-lost-after-sb.sh.8 notify-pri-on-incon-degr.sh.8 notify-emergency-reboot.sh.8

@@ -63,6 +63,8 @@ void each_scalar(auto& value, auto use) {
     use(value.remote_log_id);
     use(value.remote_log_peers);
     use(value.complete_until);
+    use(value.rollback_id);
+    use(value.rollback_uuid);
 }
 
 // The raw CRC of such a sector is zero, as that of an empty one.

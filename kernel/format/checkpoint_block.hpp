@@ -4,7 +4,7 @@
 //
 //   sector 0   log magic | "L1", sum of sector 1 u16 | CRC | "initialized" | 0 u16 | counters
 //   sector 1   31 x bitmap time u64 | 2 UUIDs u64 | remote log: id u64, peers u32 |
-//              complete until u64 | zeros | raw
+//              complete until u64 | rollback: id u64, UUID u64 | zeros | raw
 //   CRC-32C of this sector, little-endian
 //
 // DRBD ignores an initialized block. Sector 1 adds nothing to the CRC of the block, so the block
@@ -48,7 +48,14 @@ struct checkpoint_block {
     // reports use it.
     std::uint64_t complete_until = 0;
 
-    bool depends_on_uuid() const { return remote_log_peers != 0 || complete_until != 0; }
+    // The undo file of this id has all blocks that were overwritten since the disk was consistent
+    // with that current UUID (kernel/replica/core/disk/rollback_point.hpp).
+    std::uint64_t rollback_id = 0;
+    std::uint64_t rollback_uuid = 0;
+
+    bool depends_on_uuid() const {
+        return remote_log_peers != 0 || complete_until != 0 || rollback_id != 0;
+    }
     // Without the values that do not hold for a superblock with this current UUID.
     checkpoint_block checked_against(std::uint64_t current_uuid) const;
 

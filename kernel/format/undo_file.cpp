@@ -49,6 +49,10 @@ std::optional<std::uint64_t> decode_undo_record(const undo_record& record) {
     return load_big<std::uint64_t>(record.data());
 }
 
+std::string rollback_path(const std::string& undo_path, std::uint64_t id) {
+    return fmt::format("{}.rollback-{:016x}", undo_path, id);
+}
+
 std::string undo_claim(std::uint64_t id) {
     return fmt::format("undo-{:016x}", id);
 }

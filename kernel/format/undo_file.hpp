@@ -1,4 +1,5 @@
-// The undo file holds blocks as they were before a split-brain repair. Integers are big-endian.
+// The undo file holds blocks as they were before a split-brain repair, or before a resync.
+// Integers are big-endian.
 //
 //   header:   0 "LSUNDO", version u16 | 8 id u64 | 16 device_bytes u64 | 24 unix_time u64
 //   records:  0 block number u64 | 8 data, 4096 bytes | 4104 CRC-32C of the above u32
@@ -36,6 +37,14 @@ result<undo_header> decode_undo_header(const_byte_span bytes);
 undo_record encode_undo_record(std::uint64_t block, const_byte_span data);
 // Returns the block number, unless the record is torn.
 std::optional<std::uint64_t> decode_undo_record(const undo_record& record);
+
+// The writer of a rollback point never has more than this unflushed, so more is damage.
+inline bool may_be_torn_tail(std::uint64_t bytes) {
+    return bytes <= std::uint64_t{8} << 20U;
+}
+
+// The file of a rollback point, beside the undo file of the volume.
+std::string rollback_path(const std::string& undo_path, std::uint64_t id);
 
 // The engine holds the claim of this name for as long as every overwritten block is in the file.
 std::string undo_claim(std::uint64_t id);

@@ -34,6 +34,7 @@ void open_disk_operation(keeper_job& job);
 void close_disk_operation(keeper_job& job);
 void discard_server_operation(keeper_job& job);
 void undo_server_operation(keeper_job& job);
+void rollback_server_operation(keeper_job& job);
 void run_helper_operation(keeper_job& job);
 void read_tls_files_operation(keeper_job& job);
 

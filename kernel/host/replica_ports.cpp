@@ -134,6 +134,18 @@ void replica_ports::save_before_overwriting(replica::volume_number volume, std::
                       [this](const std::string& text) { log(replica::log_level::warning, text); });
 }
 
+std::uint64_t replica_ports::save_for_rollback(replica::volume_number volume, std::uint64_t id,
+                                               std::uint64_t sectors, bool is_new) {
+    return disks_.start_rollback(
+        volume, id, sectors, is_new,
+        [this](const std::string& text) { log(replica::log_level::warning, text); },
+        [this, volume] {
+            if (resource_ != nullptr) {
+                resource_->rollback_failed(volume);
+            }
+        });
+}
+
 void replica_ports::release_disk(replica::volume_number volume) {
     disks_.close(volume);
     hooks_.disk_released(volume);

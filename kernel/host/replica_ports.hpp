@@ -79,6 +79,9 @@ public:
                                  const replica::bitmap& changed) override;
     std::uint64_t random_number() override;
     void submit(replica::disk_request& request) override;
+    std::uint64_t save_for_rollback(replica::volume_number volume, std::uint64_t id,
+                                    std::uint64_t sectors, bool is_new) override;
+    void stop_saving(replica::volume_number volume) override { disks_.end_rollback(volume); }
     void release_disk(replica::volume_number volume) override;
     std::optional<replica::disk_properties> measure_disk(replica::volume_number volume) override;
     replica::link_ports& link_to(replica::peer_id peer) override;

@@ -15,6 +15,8 @@ namespace lockstep::host {
 namespace {
 
 constexpr instant undo_reply_max = 5 * second;
+constexpr instant rollback_reply_max = 30 * second;
+constexpr instant rollback_load_max = 300 * second; // for the largest file
 constexpr instant undo_lifetime = second * 24 * 3600;
 
 std::vector<block_range> ranges_of(const replica::bitmap& marked, std::uint64_t blocks_max) {
@@ -33,12 +35,21 @@ std::vector<block_range> ranges_of(const replica::bitmap& marked, std::uint64_t 
 
 undo_gate::undo_gate(parts use, const plan& what, const replica::bitmap& changed)
     : use_(std::move(use)), path_(what.path), claim_(format::undo_claim(what.id)),
-      ends_at_(use_.loop.now() + undo_lifetime) {
-    const auto started =
-        start_server(what, changed).and_then([this] { return use_.claims.take(claim_, 0); });
-    is_saving_ = started.has_value();
-    if (!started) {
-        use_.warn("The discarded blocks are not saved to " + path_ + ": " + started.error().text());
+      ends_at_(what.purpose == undo_purpose::repair ? use_.loop.now() + undo_lifetime : never),
+      purpose_(what.purpose) {
+    const auto started = start_server(what, changed);
+    if (purpose_ != undo_purpose::repair) {
+        // An empty range makes the server open its file. A server that is not there sends no reply.
+        const block_range none;
+        ::send(socket_.get(), &none, sizeof none, MSG_DONTWAIT | MSG_NOSIGNAL);
+        const bool is_new = purpose_ == undo_purpose::new_rollback;
+        state_ = is_new ? state::creating : state::saving;
+        await_reply(is_new ? undo_reply_max : rollback_load_max);
+    } else if (const auto claimed =
+                   started.and_then([this] { return use_.claims.take(claim_, 0); })) {
+        state_ = state::saving;
+    } else {
+        use_.warn("The discarded blocks are not saved to " + path_ + ": " + claimed.error().text());
     }
 }
 
@@ -57,9 +68,11 @@ result<> undo_gate::start_server(const plan& what, const replica::bitmap& change
     }
     socket_.reset(ends[0]);
     const owned_fd theirs(ends[1]);
-    use_.companion.call({"undo-server",
+    // An older keeper refuses the other name, instead of replacing the file of a rollback point.
+    use_.companion.call({what.purpose == undo_purpose::repair ? "undo-server" : "rollback-server",
                          {what.path, std::to_string(what.id), std::to_string(what.device_bytes),
-                          std::to_string(what.blocks_max), std::to_string(changed.weight())},
+                          std::to_string(what.blocks_max), std::to_string(changed.weight()),
+                          std::to_string(static_cast<int>(what.purpose))},
                          {what.disk, theirs.get(), list.get()}},
                         [](const keeper_answer&) {});
     return {};
@@ -67,12 +80,17 @@ result<> undo_gate::start_server(const plan& what, const replica::bitmap& change
 
 void undo_gate::submit(replica::disk_request& request) {
     using operation = replica::disk_request::operation;
-    if (!is_saving_ || request.op == operation::read || request.op == operation::flush) {
+    if (state_ == state::stopped || request.op == operation::read ||
+        request.op == operation::flush) {
         use_.pass(request);
         return;
     }
+    if (request.device == replica::backing::metadata) {
+        state_ == state::creating ? metadata_.push(request) : use_.pass(request);
+        return;
+    }
     queued_.push(request);
-    if (is_idle()) {
+    if (state_ == state::saving && is_idle()) {
         send_batch();
     }
 }
@@ -87,23 +105,49 @@ void undo_gate::send_batch() {
                                   format::undo_block_bytes};
         sent_.push(each);
     }
-    if (use_.loop.now() > ends_at_ ||
-        ::send(socket_.get(), ranges.data(), count * sizeof(block_range),
-               MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
+    if (use_.loop.now() > ends_at_) {
         stop();
         return;
     }
+    if (::send(socket_.get(), ranges.data(), count * sizeof(block_range),
+               MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
+        ::shutdown(socket_.get(), SHUT_RDWR); // the wait for the reply ends at once
+    }
+    await_reply(purpose_ == undo_purpose::repair ? undo_reply_max : rollback_reply_max);
+}
+
+void undo_gate::await_reply(instant limit) {
     use_.loop.recv(reply_, socket_.get(), &answer_, sizeof answer_);
-    use_.loop.set_timer(deadline_, use_.loop.now() + undo_reply_max);
+    use_.loop.set_timer(deadline_, use_.loop.now() + limit);
+}
+
+void undo_gate::give_up(const std::string& why) {
+    state_ = state::failed;
+    use_.warn("This disk cannot be rolled back, and is unusable until its resync ends: " + why);
+    pass_all(metadata_);
+    use_.failed(); // the owner may stop the gate
 }
 
 void undo_gate::replied(completion& self, int bytes, unsigned /*flags*/) {
     undo_gate& gate = static_cast<event<completion>&>(self).gate;
     gate.use_.loop.clear_timer(gate.deadline_);
+    if (gate.state_ == state::failed || gate.state_ == state::stopped) {
+        return;
+    }
+    if (gate.purpose_ != undo_purpose::repair &&
+        (bytes <= 0 || gate.answer_ != undo_reply::all_saved)) {
+        gate.give_up(bytes <= 0 ? gate.path_ + " cannot be written"
+                                : "the resync overwrites more than --undo-size, or than half of "
+                                  "the free space for " +
+                                      gate.path_);
+        return;
+    }
     if (bytes <= 0) {
         gate.stop();
         return;
     }
+    gate.state_ = state::saving;
+    gate.pass_all(gate.metadata_);
     if (gate.answer_ != undo_reply::all_saved && gate.use_.claims.descriptor(gate.claim_) >= 0) {
         gate.use_.claims.release(gate.claim_);
         gate.use_.warn(gate.path_ + " has no room for all overwritten blocks, so lockstep "
@@ -117,15 +161,30 @@ void undo_gate::replied(completion& self, int bytes, unsigned /*flags*/) {
 
 void undo_gate::expired(timer& self) {
     undo_gate& gate = static_cast<event<timer>&>(self).gate;
+    if (gate.purpose_ != undo_purpose::repair) {
+        gate.give_up("the file system of " + gate.path_ + " does not answer");
+        return;
+    }
     gate.use_.warn("Stopped saving blocks to " + gate.path_ + ": a write has waited 5 s for it");
     gate.stop();
 }
 
+void undo_gate::remove_file_and_stop() {
+    ::send(socket_.get(), &undo_removal, sizeof undo_removal, MSG_DONTWAIT | MSG_NOSIGNAL);
+    stop();
+}
+
+void undo_gate::fail_and_stop(const std::function<void(replica::disk_request&)>& fail) {
+    use_.pass = fail;
+    stop();
+}
+
 void undo_gate::stop() {
-    is_saving_ = false;
+    state_ = state::stopped;
     use_.claims.release(claim_); // before any unsaved block is overwritten
     use_.loop.clear_timer(deadline_);
     ::shutdown(socket_.get(), SHUT_RDWR); // ends the server, and our wait for it
+    pass_all(metadata_);
     pass_all(sent_);
     pass_all(queued_);
 }

@@ -1,5 +1,6 @@
 // Holds back each write to a disk until the keeper's undo server has saved the old blocks.
 // Replication matters more than the copy: if the server fails or is slow, the gate opens for good.
+// For a rollback point it first tells its owner, and holds the writes until stop().
 #pragma once
 
 #include <array>
@@ -20,6 +21,7 @@ public:
         class claims& claims;
         std::function<void(replica::disk_request&)> pass;
         std::function<void(const std::string&)> warn;
+        std::function<void()> failed{}; // for a rollback point; called from the loop
     };
     struct plan {
         std::string path;
@@ -27,6 +29,7 @@ public:
         std::uint64_t device_bytes;
         std::uint64_t blocks_max;
         int disk;
+        undo_purpose purpose = undo_purpose::repair;
     };
 
     undo_gate(parts use, const plan& what, const replica::bitmap& changed);
@@ -37,6 +40,9 @@ public:
     void submit(replica::disk_request& request);
     // Passes all requests on. The gate may be destroyed once it is idle.
     void stop();
+    void remove_file_and_stop();
+    // The file stays valid, so the requests that wait go to `fail`.
+    void fail_and_stop(const std::function<void(replica::disk_request&)>& fail);
     bool is_idle() const { return !reply_.pending; }
 
 private:
@@ -48,6 +54,8 @@ private:
 
     result<> start_server(const plan& what, const replica::bitmap& changed);
     void send_batch();
+    void await_reply(instant limit);
+    void give_up(const std::string& why);
     void pass_all(request_line& line);
     static void replied(completion& self, int bytes, unsigned flags);
     static void expired(timer& self);
@@ -57,7 +65,11 @@ private:
     std::string claim_;
     instant ends_at_;
     owned_fd socket_;
-    bool is_saving_ = false;
+    undo_purpose purpose_;
+    // `creating` holds the metadata too, which may name the file; `failed` holds only the data.
+    enum class state : std::uint8_t { creating, saving, failed, stopped };
+    state state_ = state::stopped;
+    request_line metadata_;
     request_line queued_;
     request_line sent_;
     undo_reply answer_{};

@@ -9,6 +9,7 @@
 
 #include "kernel/base/check.hpp"
 #include "kernel/format/undo_file.hpp"
+#include "kernel/replica/core/disk/bitmap.hpp"
 
 namespace lockstep::host {
 
@@ -79,6 +80,13 @@ bool volume_disks::is_open(replica::volume_number volume) const {
 
 void volume_disks::submit(replica::disk_request& request) {
     const auto found = disks_.find(request.volume);
+    found != disks_.end() && found->second.rollback != nullptr
+        ? found->second.rollback->submit(request)
+        : submit_past_rollback(request);
+}
+
+void volume_disks::submit_past_rollback(replica::disk_request& request) {
+    const auto found = disks_.find(request.volume);
     if (found == disks_.end()) {
         queue_.refuse(request);
         return;
@@ -124,7 +132,7 @@ void volume_disks::start_undo(replica::volume_number volume, std::uint64_t id,
         return;
     }
     volume_disk& disk = found->second;
-    stop_undo(disk);
+    retire(disk.undo);
     const auto pass = [this, &data = *disk.data](replica::disk_request& request) {
         queue_.submit(request, data);
     };
@@ -136,12 +144,43 @@ void volume_disks::start_undo(replica::volume_number volume, std::uint64_t id,
         changed);
 }
 
-void volume_disks::stop_undo(volume_disk& disk) {
-    if (disk.undo != nullptr) {
-        disk.undo->stop();
-        stopped_gates_.push_back(std::move(disk.undo));
+std::uint64_t volume_disks::start_rollback(replica::volume_number volume, std::uint64_t id,
+                                           std::uint64_t sectors, bool is_new,
+                                           std::function<void(const std::string&)> warn,
+                                           std::function<void()> failed) {
+    const auto found = disks_.find(volume);
+    if (found == disks_.end() || settings_.undo_mib == 0) {
+        return 0;
     }
-    std::erase_if(stopped_gates_, [](const auto& each) { return each->is_idle(); });
+    end_rollback(volume);
+    const std::uint64_t blocks_max =
+        std::uint64_t{settings_.undo_mib} * format::undo_blocks_per_mib;
+    found->second.rollback = std::make_unique<undo_gate>(
+        undo_gate::parts{loop_, keeper_, claims_,
+                         [this](replica::disk_request& request) { submit_past_rollback(request); },
+                         std::move(warn), std::move(failed)},
+        undo_gate::plan{format::rollback_path(undo_file(volume), id), id, sectors * 512, blocks_max,
+                        found->second.data->descriptor(),
+                        is_new ? undo_purpose::new_rollback : undo_purpose::resumed_rollback},
+        replica::bitmap{});
+    return blocks_max;
+}
+
+void volume_disks::end_rollback(replica::volume_number volume) {
+    if (const auto found = disks_.find(volume);
+        found != disks_.end() && found->second.rollback != nullptr) {
+        found->second.rollback->remove_file_and_stop();
+        retire(found->second.rollback);
+    }
+}
+
+// This gate may be in one of its own calls, so it is destroyed later.
+void volume_disks::retire(std::unique_ptr<undo_gate>& gate) {
+    if (gate != nullptr) {
+        std::erase_if(stopped_gates_, [](const auto& each) { return each->is_idle(); });
+        gate->stop();
+        stopped_gates_.push_back(std::move(gate));
+    }
 }
 
 std::size_t volume_disks::closing() const {
@@ -312,7 +351,12 @@ void volume_disks::close(replica::volume_number volume) {
     }
     volume_disk disk = std::move(found->second);
     disks_.erase(found);
-    stop_undo(disk);
+    if (disk.rollback != nullptr) {
+        disk.rollback->fail_and_stop(
+            [this](replica::disk_request& request) { queue_.fail(request); });
+    }
+    retire(disk.rollback);
+    retire(disk.undo);
     if (disk.metadata != nullptr) {
         release(std::move(disk.metadata), {});
     }

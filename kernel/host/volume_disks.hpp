@@ -55,6 +55,12 @@ public:
     // From now on the old content of each overwritten block goes to undo_file().
     void start_undo(replica::volume_number volume, std::uint64_t id, std::uint64_t sectors,
                     const replica::bitmap& changed, std::function<void(const std::string&)> warn);
+    // As replica::ports::save_for_rollback() and stop_saving().
+    std::uint64_t start_rollback(replica::volume_number volume, std::uint64_t id,
+                                 std::uint64_t sectors, bool is_new,
+                                 std::function<void(const std::string&)> warn,
+                                 std::function<void()> failed);
+    void end_rollback(replica::volume_number volume);
     std::string undo_file(replica::volume_number volume) const {
         return settings_.undo_prefix + std::to_string(volume);
     }
@@ -81,6 +87,7 @@ private:
         std::unique_ptr<backing_disk> metadata; // null: internal
         disk_location location;
         std::vector<std::string> claimed;
+        std::unique_ptr<undo_gate> rollback; // requests pass it first
         std::unique_ptr<undo_gate> undo;
     };
     struct opening;
@@ -89,7 +96,8 @@ private:
         volume_disks& of;
     };
 
-    void stop_undo(volume_disk& disk);
+    void submit_past_rollback(replica::disk_request& request);
+    void retire(std::unique_ptr<undo_gate>& gate);
     void begin_open(const std::shared_ptr<opening>& what);
     void open_device(const std::shared_ptr<opening>& what, bool metadata);
     void opened_device(const std::shared_ptr<opening>& what, bool metadata, keeper_answer answer);

@@ -86,6 +86,8 @@ struct disk_options {
     bool operator==(const disk_options&) const = default;
 };
 
+enum class resync_undo : std::uint8_t { under_protocol_a, yes, no };
+
 // net {}: one per resource (a pair).
 struct net_options {
     options::protocol protocol = protocol::c;
@@ -118,6 +120,7 @@ struct net_options {
     bool use_rle = true;
     std::uint32_t buffer_size_sectors = 256 << 11;
     bool compress = false;
+    options::resync_undo resync_undo = resync_undo::under_protocol_a;
     bool tls = false;
     std::string peer_name; // in its certificate, alternatives after commas; empty: its address
     // Kept for `show` and adjust only; the table says why it changes nothing here.

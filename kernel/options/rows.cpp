@@ -337,10 +337,18 @@ constexpr std::array net_rows_for_tls{
     text_row(N, "_name", 255, "Host name of the peer."),
 };
 
+constexpr std::array resync_undo_words{
+    w("auto", resync_undo::under_protocol_a),
+    w("yes", resync_undo::yes),
+    w("no", resync_undo::no),
+};
+
 constexpr std::array net_rows_for_distance{
     number_row(N, "buffer-size", "524288s", 0, 33554432, 's', "bytes",
                "Memory for writes that a protocol A connection has not sent yet."),
     boolean_row(N, "compress", "no", "Compress what this node sends, by zstd."),
+    word_row(N, "resync-undo", "auto", resync_undo_words,
+             "A sync target saves what the resync overwrites; auto: under protocol A."),
 };
 
 constexpr std::array peer_device_rows_of_9{

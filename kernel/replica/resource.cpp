@@ -25,6 +25,13 @@ void resource::disk_done(disk_request& request, int error) {
     parts_->settle();
 }
 
+void resource::rollback_failed(volume_number number) {
+    if (volume* const target = parts_->find(number)) {
+        target->rollback.give_up();
+    }
+    parts_->settle();
+}
+
 void resource::helper_done(std::uint64_t id, int exit_code) {
     parts_->helpers.finished(id, exit_code);
     parts_->settle();

@@ -47,6 +47,7 @@ public:
 
     // --- events of the outside world ---
     void disk_done(disk_request& request, int error);
+    void rollback_failed(volume_number number);
     void helper_done(std::uint64_t id, int exit_code);
     // Ends the pause before a fence handler that has failed is called again.
     void repeat_failed_fencing();

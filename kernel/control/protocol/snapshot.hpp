@@ -76,6 +76,7 @@ struct volume_snapshot {
     char write_ordering = 'f'; // b, f, d or n
     std::string undo_file;     // where a split-brain repair saves the blocks that it overwrites
     std::uint64_t undo_kib_max = 0;
+    std::uint64_t rollback_id = 0; // 0: the disk has no rollback point
     // An asynchronous copy has all that was written before this time; 0 means unknown.
     std::uint64_t complete_until = 0;
     bool al_suspended = false;

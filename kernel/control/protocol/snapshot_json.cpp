@@ -63,6 +63,7 @@ constexpr auto volume_table = std::make_tuple(
     named{"disk-errors", &volume_snapshot::disk_errors},
     named{"may-lack-writes", &volume_snapshot::may_lack_writes},
     named{"complete-until", &volume_snapshot::complete_until},
+    named{"rollback-id", &volume_snapshot::rollback_id},
     named{"waiting-for", &volume_snapshot::waiting_for});
 
 constexpr auto peer_device_table =

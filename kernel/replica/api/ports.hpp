@@ -146,6 +146,16 @@ public:
     virtual void save_before_overwriting(volume_number volume, std::uint64_t sectors,
                                          const bitmap& changed) = 0;
 
+    // From now on no block of the volume is overwritten before it is saved under that id, in a new
+    // file or an earlier one. A new file precedes the next metadata. If the host cannot save a
+    // block, it calls resource::rollback_failed(), and holds the writes until stop_saving().
+    // Returns how many blocks it can save; 0: it saves none.
+    virtual std::uint64_t save_for_rollback(volume_number /*volume*/, std::uint64_t /*id*/,
+                                            std::uint64_t /*sectors*/, bool /*is_new*/) {
+        return 0;
+    }
+    virtual void stop_saving(volume_number /*volume*/) {}
+
     // The devices of an attached disk as they are now: they may have grown. Nothing if they can't
     // be looked at.
     virtual std::optional<disk_properties> measure_disk(volume_number volume) = 0;

@@ -80,6 +80,7 @@ struct volume_status {
     std::uint64_t device_uuid = 0;
     std::uint32_t metadata_flags = 0;
     std::uint64_t complete_until = 0; // see format::checkpoint_block
+    std::uint64_t rollback_id = 0;    // likewise
 
     // Counters of /proc/drbd: ns nr dw dr in KiB, al bm in writes, lo pe ua ap in requests.
     std::uint64_t written_kib = 0;

@@ -103,6 +103,7 @@ volume_status view_volume(const machinery& all, const volume& target) {
         out.history_uuid[1] = super.uuids.history[1];
         out.device_uuid = super.device_uuid;
         out.metadata_flags = super.flags;
+        out.rollback_id = target.disk->checkpoint_block.rollback_id;
         out.complete_until = target.disk->checkpoint_block.complete_until;
         out.al_writes = target.disk->log_writes;
         out.bm_writes = target.disk->bitmap_writes;

@@ -124,6 +124,7 @@ void machinery::settle(volume& target) {
         each->crash_marks.settle();
         each->lag.settle();
     }
+    target.rollback.settle();
     writes.retry_remote_log(target);
     if (std::exchange(target.check_gate, false)) {
         writes.check_gate(target);

@@ -122,6 +122,61 @@ void a_congested_peer_stays_while_the_quorum_needs_it(void**) {
     it.all_equal();
 }
 
+void a_stalled_peer_shows_as_lag_on_both_sides(void**) {
+    mesh_story it(congested(options::on_congestion::block));
+    const auto seen_by = [&it](unsigned id, unsigned slot) {
+        return it.nodes[id]->status().volumes[0].at.values[slot];
+    };
+    it.between(0, 2).faults.data_cut_from[0] = true;
+    it.submit(0, 0, mesh_world::operation::write, 0, 8);
+    it.run_for(replica::seconds(4));
+    for (const auto& each : {seen_by(0, 1), seen_by(2, 0)}) {
+        assert_int_equal(each.lag_bytes, 4096);
+        assert_in_range(each.lag_ms, 2500, 4500);
+    }
+    it.between(0, 2).faults = {};
+    it.all_equal();
+    it.run_for(replica::seconds(2));
+    assert_int_equal(seen_by(0, 1).lag_bytes + seen_by(2, 0).lag_bytes, 0);
+}
+
+void a_rollback_point_survives_a_crash_and_ends_with_the_resync(void**) {
+    mesh_story it(congested(options::on_congestion::block));
+    const auto target = [&it] { return it.nodes[2]->status().volumes[0]; };
+    it.cut_off(2, true);
+    it.calm_down();
+    for (std::uint64_t block = 0; block < 40; ++block) {
+        assert_true(it.write(0, block) == fate::done);
+    }
+    const std::uint64_t written = target().written_kib;
+    it.cut_off(2, false);
+    assert_true(it.run_until([&] { return target().written_kib > written; }, replica::seconds(60)));
+    assert_true(target().rollback_id != 0);
+    const std::uint64_t id = target().rollback_id;
+    it.cut_off(2, true);
+    it.kill(2);
+    it.adjust(2);
+    it.calm_down();
+    assert_int_equal(target().rollback_id, id);
+    it.cut_off(2, false);
+    it.all_equal();
+    assert_int_equal(target().rollback_id, 0);
+    assert_true(it.nodes[2]->rollback_files.empty());
+}
+
+void only_a_host_with_the_data_of_the_distant_copy_may_lack_writes(void**) {
+    for (const bool was_connected : {true, false}) {
+        mesh_story it(congested(options::on_congestion::block));
+        it.cut_off(1, !was_connected);
+        it.calm_down();
+        assert_true(it.write(0) == fate::done);
+        it.kill(0);
+        it.cut_off(1, false);
+        it.calm_down();
+        assert_int_equal(it.nodes[1]->status().volumes[0].may_lack_writes, !was_connected);
+    }
+}
+
 void invalidate_remote_overwrites_the_peer_from_this_node(void**) {
     mesh_story it;
     assert_true(it.write(0) == fate::done);
@@ -299,6 +354,9 @@ int main() {
         cmocka_unit_test(a_primary_pulls_ahead_of_a_congested_peer_and_resyncs_it),
         cmocka_unit_test(on_congestion_disconnect_drops_only_that_peer),
         cmocka_unit_test(a_congested_peer_stays_while_the_quorum_needs_it),
+        cmocka_unit_test(a_stalled_peer_shows_as_lag_on_both_sides),
+        cmocka_unit_test(a_rollback_point_survives_a_crash_and_ends_with_the_resync),
+        cmocka_unit_test(only_a_host_with_the_data_of_the_distant_copy_may_lack_writes),
         cmocka_unit_test(invalidate_remote_overwrites_the_peer_from_this_node),
         cmocka_unit_test(two_nodes_cannot_invalidate_each_other),
         cmocka_unit_test(a_larger_size_takes_effect_at_up_and_a_smaller_one_does_not),

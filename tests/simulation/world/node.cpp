@@ -313,6 +313,20 @@ void node::submit(replica::disk_request& request) {
     device.submit(request, *this, incarnation_);
 }
 
+std::uint64_t node::save_for_rollback(volume_number volume, std::uint64_t id, std::uint64_t sectors,
+                                      bool is_new) {
+    const replica_scope scope(false);
+    if (is_new) {
+        rollback_files[volume] = id;
+    }
+    return rollback_files.contains(volume) && rollback_files[volume] == id ? sectors / 8 + 1 : 0;
+}
+
+void node::stop_saving(volume_number volume) {
+    const replica_scope scope(false);
+    rollback_files.erase(volume);
+}
+
 void node::disk_done(std::uint64_t life, replica::disk_request& done, int error) {
     if (life == incarnation_ &&
         !put_off([this, life, &done, error] { disk_done(life, done, error); })) {

@@ -194,6 +194,7 @@ public:
     bool probes_hang = false;
     unsigned caches_dropped = 0;
     unsigned disks_released = 0;
+    std::map<volume_number, std::uint64_t> rollback_files; // their ids; they survive a crash
     state::role told_role = state::role::secondary;
     // Minors that sync: of other resources of this machine, and our own.
     std::set<std::uint32_t> busy_elsewhere;
@@ -248,6 +249,9 @@ public:
         return 1 + events_.now() / replica::nanoseconds_per_second;
     }
     void save_before_overwriting(volume_number, std::uint64_t, const replica::bitmap&) override {}
+    std::uint64_t save_for_rollback(volume_number volume, std::uint64_t id, std::uint64_t sectors,
+                                    bool is_new) override;
+    void stop_saving(volume_number volume) override;
     std::uint64_t random_number() override { return random_.next(); }
     void submit(replica::disk_request& request) override;
     void release_disk(volume_number) override { ++disks_released; }

@@ -109,12 +109,29 @@ void the_padding_of_an_earlier_version_is_read_and_is_newer(void**) {
     assert_int_equal(decode_superblock_v09(bytes).device_block, 512);
 }
 
+void the_fields_that_depend_on_a_uuid_count_only_for_it(void**) {
+    checkpoint_block value = filled_from(7);
+    value.valid_for = {0x100, 0x200};
+    value.remote_log_id = 11;
+    value.remote_log_peers = 5;
+    value.complete_until = 12;
+    value.rollback_id = 13;
+    value.rollback_uuid = 14;
+    const checkpoint_block read = decode_checkpoint_block(encoded(value));
+    assert_true(read == value);
+    assert_int_equal(read.checked_against(0x100).rollback_id, 13);
+    assert_int_equal(read.checked_against(0x200).remote_log_peers, 5);
+    assert_false(read.checked_against(0x300).depends_on_uuid());
+    assert_true(read.checked_against(0x300).counters == value.counters);
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_torn_write_leaves_a_valid_log_and_the_old_or_new_counters),
         cmocka_unit_test(a_transaction_or_a_damaged_sector_gives_unknown_values),
+        cmocka_unit_test(the_fields_that_depend_on_a_uuid_count_only_for_it),
         cmocka_unit_test(different_blocks_have_different_crcs),
         cmocka_unit_test(the_padding_of_a_superblock_stays_zero),
         cmocka_unit_test(the_padding_of_an_earlier_version_is_read_and_is_newer),

@@ -107,6 +107,9 @@ public:
     void store_checkpoints(const format::checkpoint_table& next);
     // Stores `checkpoint_block` soon, even while the superblock waits. An error detaches the disk.
     void store_checkpoint_block();
+    bool checkpoint_block_is_stored() const {
+        return !block_is_wanted_ && !checkpoints_due_ && !storing_checkpoints();
+    }
     // The peers that the block on disk may name.
     std::uint32_t stored_remote_log_peers() const { return stored_remote_log_peers_; }
     bool was_written = false; // the data, since checkpoints last looked
