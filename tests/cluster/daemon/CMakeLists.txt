@@ -1,6 +1,7 @@
 # lockstepd: its record, and where it places resources.
 lockstep_scenarios(disk_errors 300 disk_error_scenarios.py)
 lockstep_scenarios(local_user 400 local_user_scenarios.py)
+lockstep_scenarios(distant_copy 300 distant_copy_scenarios.py)
 lockstep_scenarios(mesh_daemon 400 mesh_daemon_scenarios.py)
 lockstep_scenarios(placement 400 placement_scenarios.py)
 foreach(part IN ITEMS hosts pair)

@@ -1,0 +1,81 @@
+"""lockstepd on two local hosts and a voter, beside a distant copy that is no member of corosync. One story.
+
+    distant_copy_scenarios.py STAGE     prints TAP
+"""
+
+import sys
+
+from harness.checks import ended, same, until
+from harness.corosync import CorosyncCluster
+from harness.daemons import ENVIRONMENT
+from harness.resources import DISK, peer_devices, status
+from harness.runner import main, run_scenarios
+from harness.screen import status_says
+from harness.sites import TwoSites
+
+from placed import POLICY, Placed
+
+
+def the_cluster_is_safe_without_the_distant_host_as_a_member(it, mesh):
+    mesh.fresh(options="quorum majority;")
+    it.alpha.run("mkfs.ext4", "-q", "/dev/drbd0")
+    for node in (it.alpha, it.beta, it.voter):
+        node.write("/etc/drbd.conf", mesh.text(options="quorum majority;"))
+        node.write("/etc/lockstep.conf", POLICY)
+        it.start_daemon(node)
+    it.alpha.shell("lockstep init && lockstep add-node beta && lockstep add-node voter && lockstep create r0 --in-sync alpha")
+    it.runs_on(it.alpha)
+    status_says(it.alpha, "Safe: if this node died now, beta would take over by itself.")
+    ended(it.alpha.try_run("lockstep", "doctor"), 0)
+
+
+def the_local_peer_takes_over_with_all_writes_while_the_copy_lags(it, mesh):
+    mesh.limit_rate(mesh.gamma, "4mbit")
+    sums = it.alpha.shell("head -c 20M /dev/urandom >/srv/last && sync /srv/last && sha256sum /srv/last")
+    it.power_off(it.alpha)
+    mesh.limit_rate(mesh.gamma, "10gbit")
+    it.runs_on(it.beta)
+    it.beta.run("sha256sum", "--check", stdin=sums)
+    it.start(it.alpha)
+    mesh.in_sync()
+    status_says(it.beta, "Safe: ")
+
+
+def a_node_that_has_only_the_distant_data_is_not_promoted(it, mesh):
+    it.alpha.run("drbdadm", "down", "r0")
+    it.beta.shell("date >/srv/missed && sync /srv/missed")
+    until(lambda: peer_devices(it.beta)["gamma"]["lag-bytes"] == 0, "gamma has that write")
+    it.power_off(it.beta)
+    it.alpha.try_run("drbdadm", "up", "r0")
+    until(lambda: "only the data of the distant copy" in it.alpha.try_run("lockstep", "status").stdout, "status names the cause", 60)
+    same([status(each)["role"] for each in (it.alpha, mesh.gamma)], ["Secondary"] * 2)
+    it.start(it.beta)
+    heir = until(lambda: next((each for each in (it.alpha, it.beta) if it.explained(each) == "primary"), None), "a Primary", 60)
+    it.runs_on(heir)
+    heir.run("test", "-s", "/srv/missed")
+
+
+def run_all():
+    with CorosyncCluster("distant-copy", sys.argv[1], ("alpha", "beta", "voter"), networks=2, environment=ENVIRONMENT) as cluster:
+        it = Placed(cluster)
+        it.voter = cluster.nodes[2]
+        for node in (it.alpha, it.beta):
+            node.add_disk("sdb1", DISK)
+        cluster.start()
+        gamma = cluster.node("gamma")
+        gamma.add_disk("sdb1", DISK)
+        gamma.start()
+        mesh = TwoSites(cluster)
+        mesh.nodes, mesh.gamma = [it.alpha, it.beta, gamma], gamma
+        failed = run_scenarios([
+            the_cluster_is_safe_without_the_distant_host_as_a_member,
+            the_local_peer_takes_over_with_all_writes_while_the_copy_lags,
+            a_node_that_has_only_the_distant_data_is_not_promoted,
+        ], it, mesh, is_story=True)
+        if failed:
+            it.tell_all()
+        return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    main(run_all)
