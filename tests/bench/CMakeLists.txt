@@ -11,3 +11,6 @@ find_package(OpenSSL REQUIRED)
 add_executable(bare_mirror bare_mirror/main.cpp bare_mirror/mirror.cpp bare_mirror/nbd.cpp
                            bare_mirror/link.cpp bare_mirror/loop.cpp bare_mirror/ublk.cpp)
 target_link_libraries(bare_mirror PRIVATE kernel_base kernel_device OpenSSL::SSL PkgConfig::LIBURING)
+
+add_executable(delay_line delay_line.cpp)
+target_link_libraries(delay_line PRIVATE kernel_base)

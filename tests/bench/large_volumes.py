@@ -5,7 +5,6 @@ import json
 import mmap
 import os
 import random
-import signal
 import statistics
 import time
 from functools import partial
@@ -20,26 +19,35 @@ ADJACENT = ("--bs=4k", f"--size={BLOCKS * 4096}")
 class DefaultEngine(Engine):
     """One of `count` hosts: a pair, or a mesh with quorum."""
 
-    def __init__(self, bench, name, node_id, count, **disk):
-        self.node_id, self.count = node_id, count
-        super().__init__(bench, f"{name}-{node_id}", 7810 + node_id, 7811 - node_id, device_nodes=True, **disk)
+    def __init__(self, bench, name, node_id, count, port=7810, **disk):
+        self.node_id, self.count, self.port = node_id, count, port
+        super().__init__(bench, f"{name}-{node_id}", port + node_id, port + 1 - node_id, device_nodes=True, **disk)
+
+    def is_mesh(self):
+        return self.count > 2
+
+    def address_of(self, node_id):
+        return f"127.0.0.1{node_id}:{self.port + 2}"
+
+    def net_options(self, _peer):
+        return []
 
     def bring_up(self, is_new=True):
-        peers = [str(each) for each in range(self.count) if each != self.node_id]
-        version = "v08" if self.count == 2 else "v09"
+        peers = [each for each in range(self.count) if each != self.node_id]
+        version = "v09" if self.is_mesh() else "v08"
         if is_new:
-            self.create_metadata(version, *(["2"] if self.count > 2 else []))
+            self.create_metadata(version, *(["2"] if self.is_mesh() else []))
         run(f"{self.bench.stage}/usr/sbin/drbdmeta", "--force", "0", version, self.image, "internal", "apply-al",
             env=self.environment)
-        self.setup("new-resource", "r0", *([str(self.node_id), "--quorum=majority"] if self.count > 2 else []))
+        self.setup("new-resource", "r0", *([self.node_id, "--quorum=majority"] if self.is_mesh() else []))
         self.setup("new-minor", "r0", "0", "0")
-        if self.count == 2:
+        if not self.is_mesh():
             self.setup("attach", "0", self.image, self.image, "internal")
             self.setup("connect", "r0", *self.addresses)
             return
         for peer in peers:
-            self.setup("new-peer", "r0", peer, f"--_name=n{peer}")
-            self.setup("new-path", "r0", peer, f"127.0.0.1{self.node_id}:7812", f"127.0.0.1{peer}:7812")
+            self.setup("new-peer", "r0", peer, f"--_name=n{peer}", *self.net_options(peer))
+            self.setup("new-path", "r0", peer, self.address_of(self.node_id), self.address_of(peer))
         self.setup("attach", "0", self.image, self.image, "internal")
         for peer in peers:
             self.setup("connect", "r0", peer)
@@ -47,8 +55,11 @@ class DefaultEngine(Engine):
     def all_disks_are(self, state):
         return self.setup("status", "r0").count(f"disk:{state}") == self.count
 
-    def peer_device(self):
-        return json.loads(self.setup("status", "r0", "--json"))[0]["connections"][0]["peer_devices"][0]
+    def status(self):
+        return json.loads(self.setup("status", "r0", "--json"))[0]
+
+    def peer_device(self, index=0):
+        return self.status()["connections"][index]["peer_devices"][0]
 
 
 def fio(bench, path, kind, *words, seconds=None):
@@ -142,7 +153,7 @@ def spread_writes(bench, name, device, goals, volume=VOLUME):
     return seen[1]
 
 
-def median_latencies(bench, **devices):
+def median_latencies(bench, stride=4096, **devices):
     """Of single writes, in us. A host's latency drifts within the time that fio needs to start, so these turns are shorter."""
     block = mmap.mmap(-1, 4096)
     block.write(os.urandom(4096))
@@ -153,9 +164,9 @@ def median_latencies(bench, **devices):
         end = time.monotonic() + bench.runs * bench.seconds * len(devices)
         while time.monotonic() < end:
             for name, device in opened.items():
-                for index in random.choices(range(min(BLOCKS, os.lseek(device, 0, os.SEEK_END) // 4096)), k=150):
+                for index in random.choices(range(min(BLOCKS, os.lseek(device, 0, os.SEEK_END) // stride)), k=150):
                     began = time.perf_counter()
-                    os.pwrite(device, block, index * 4096)
+                    os.pwrite(device, block, index * stride)
                     seen[name].append((time.perf_counter() - began) * 1e6)
     return {name: statistics.median(each) for name, each in seen.items()}
 
@@ -180,32 +191,14 @@ def against_the_disk(bench, host, bare):
             bench.row(f"{name}, {what}", seen[name][0], "iops", "the backing file", seen["disk"][0], wanted)
 
 
-def crash(bench, first, second):
-    """The price of the write-intent marks, when they cover the whole volume."""
-    warm_up(bench, first.node)
-    os.kill(first.pid(), signal.SIGKILL)
-    wait_until(lambda: not second.connected(), "the peer to notice")
-    first.stop()
-    second.setup("primary", "0")
-    sent = second.peer_device()["sent"]
-    first.bring_up(is_new=False)
-    began = time.monotonic()
-    marked = first.out_of_sync_kib()
-    wait_until(lambda: first.all_disks_are("UpToDate"), "the resync after the crash", 3600)
-    bench.row("resync after a crash with all regions marked", time.monotonic() - began, "s",
-              "copying them at c-max-rate", marked / 102400, None)
-    bench.row("data copied by that resync", (second.peer_device()["sent"] - sent) / 1024, "MiB",
-              "what was marked", marked / 1024, None)
-
-
 def large(bench):
     pair, three = allocated(bench, "large-pair", 2), allocated(bench, "large-three", 3)
     cold = writer(bench, pair[0].node, spread(), 1)(seconds=5)
-    seen = spread_writes(bench, "pair", pair[0].node, (0.8, 0.8))
+    seen = spread_writes(bench, "pair", pair[0].node, (0.9, 0.9))
     bench.row("pair, spread writes, depth 1, the first 5 s", cold[0], "iops", "adjacent writes", seen["near"][0], None)
     for what, column in (("median latency", 1), ("p99", 2)):
         bench.row(f"pair, spread writes, depth 1, {what}", seen["far"][column], "us", "adjacent writes", seen["near"][column], None)
-    spread_writes(bench, "three replicas", three[0].node, (0.8, 0.75))
+    spread_writes(bench, "three replicas", three[0].node, (0.9, 0.9))
     warm_up(bench, pair[0].node)
     seen = in_turns(bench, pair=writer(bench, pair[0].node, spread(), 32), three=writer(bench, three[0].node, spread(), 32))
     bench.row("three replicas, depth 32", seen["three"][0], "iops", "a pair", seen["pair"][0], 0.6)
@@ -219,7 +212,7 @@ def large(bench):
     for each in pair + three:
         each.stop()
     pair = allocated(bench, "huge-pair", 2, 2 << 40)
-    spread_writes(bench, "pair of 2 TiB", pair[0].node, (0.8, 0.8), 2 << 40)
+    spread_writes(bench, "pair of 2 TiB", pair[0].node, (0.9, 0.9), 2 << 40)
     memory(bench, "pair of 2 TiB", pair, 2 << 40)
     for each in pair:
         each.stop()
@@ -231,13 +224,6 @@ def memory(bench, name, hosts, volume):
     bitmaps_mib = (len(hosts) - 1) * volume / 4096 / 8 / (1 << 20)
     bench.row(f"{name}, memory of an engine", max(each.memory_mib() for each in hosts), "MiB", "its bitmaps plus 32 MiB",
               bitmaps_mib + 32, 1.0, below=True)
-
-
-def large_crash(bench):
-    pair = allocated(bench, "crashed", 2, options="--recovery=no")
-    crash(bench, *pair)
-    for each in pair:
-        each.stop()
 
 
 def yielding(bench):

@@ -45,6 +45,8 @@ class Engine:
     """One engine on a plain file; two of them make a pair on the loopback. `data` bytes of the
     device are written at the start, the rest of `size` is a hole."""
 
+    prefix: tuple[str, ...] = ()  # of its commands
+
     def __init__(self, bench, name, port, peer_port, size=None, data=None, device_nodes=False,
                  options=""):
         self.directory = f"{bench.directory}/{name}"
@@ -81,8 +83,8 @@ class Engine:
     def setup(self, *words, check=True):
         program = f"{self.bench.stage}/usr/sbin/drbdsetup"
         if check:
-            return run(program, *words, env=self.environment)
-        return subprocess.run([program, *words], env=self.environment, stdout=subprocess.PIPE,
+            return run(*self.prefix, program, *words, env=self.environment)
+        return subprocess.run([*self.prefix, program, *words], env=self.environment, stdout=subprocess.PIPE,
                               stderr=subprocess.STDOUT, text=True, check=False).stdout
 
     def primary(self):
@@ -99,9 +101,9 @@ class Engine:
                     return f"nbd+unix:///?socket={os.path.join(where, each)}"
         return sys.exit(f"no NBD socket below {self.directory}/run")
 
-    def connect(self, protocol):
+    def connect(self, protocol, *options):
         self.setup("connect", "r0", *self.addresses, f"--protocol={protocol}",
-                   "--max-buffers=8192")
+                   "--max-buffers=8192", *options)
 
     def state(self):
         return self.setup("dstate", "0", check=False).strip()
@@ -143,10 +145,10 @@ class Engine:
             os.kill(pid, signal.SIGCONT)
 
 
-def synced(left, right, protocol):
+def synced(left, right, protocol, *options):
     """Makes a pair, and returns how long its first sync took."""
-    left.connect(protocol)
-    right.connect(protocol)
+    left.connect(protocol, *options)
+    right.connect(protocol, *options)
     wait_until(lambda: left.state() == "Inconsistent/Inconsistent", "the pair to connect")
     began = time.monotonic()
     left.primary()

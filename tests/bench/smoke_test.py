@@ -17,12 +17,12 @@ RUN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "run")
 KEYS = ["name", "value", "unit", "against", "ratio", "goal", "holds"]
 # The start of a row's name, and what it is compared with.
 ROWS = {
-    ("pair, spread writes, depth 32", "adjacent writes"): ">= 0.8",
+    ("pair, spread writes, depth 32", "adjacent writes"): ">= 0.9",
     ("three replicas, adjacent writes, depth 32", "the bare mirror"): ">= 0.85",
     ("bare mirror, write and fdatasync", "the backing file"): None,
     ("first sync over loopback", "dd with O_DIRECT at 4 MiB"): ">= 0.7",
     ("memory under load, 1 TiB attached", "its bitmap plus 24 MiB"): "<= 1.0",
-    ("memory, protocol A, peer stalled", "the same before"): "<= 1.05",
+    ("memory, protocol A, peer stalled", "before, plus buffer-size"): "<= 1.15",
     ("random histories of a pair", "a million in 2 h"): ">= 1.0",
 }
 # Not left to the quiet hour: these do not depend on how busy the machine is.
