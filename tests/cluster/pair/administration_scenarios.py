@@ -204,8 +204,8 @@ def disks_of_drbd_9_go_on_as_a_pair(pair):
             node.run("drbdadm", "up", "r0")
         pair.in_sync()
         status = pair.beta.run("drbdsetup", "status", "r0", "--verbose", "--statistics")
-        received = int(re.search(r"received:(\d+)", status)[1])
-        expect(0 < received < DISK // 1024 // 2, f"not just what it lacks was sent:\n{status}")
+        resynced = sum(int(re.search(rf"{counter}:(\d+)", status)[1]) for counter in ("read", "received"))
+        expect(0 < resynced < DISK // 1024 // 2, f"not just what it lacks was compared or sent:\n{status}")
         for node in pair.hosts:
             node.run("drbdadm", "down", "r0")
             with open(node.disks["sdb1"][0], "rb") as disk:
