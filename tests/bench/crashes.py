@@ -8,7 +8,7 @@ import subprocess
 from harness.checks import until
 
 from large_volumes import allocated, depth, median_latencies, spread, stride_of, warm_up
-from servers import wait_until
+from servers import BareMirror, wait_until
 
 VOLUME = 2 << 40
 
@@ -28,6 +28,10 @@ def read_mib(hosts):
     return [each.status()["devices"][0]["read"] / 1024 for each in hosts]
 
 
+def allocated_mib(host):
+    return os.stat(host.image).st_blocks / 2048
+
+
 def report(bench, what, hosts, read_before):
     wait_until(lambda: all(each.all_disks_are("UpToDate") for each in hosts), "the resync after the crash", 3600)
     bench.row(f"{what}, read by a node", max(now - before for now, before in zip(read_mib(hosts), read_before)), "MiB",
@@ -42,8 +46,10 @@ def power_loss(bench, what, hosts, victim):
     victim.stop()
     wait_until(lambda: others[0].setup("primary", "0", check=False) == "", "the promotion")
     before = dict(zip(others, read_mib(others)))
+    thin = allocated_mib(victim)
     victim.bring_up(is_new=False)
     report(bench, what, hosts, [before.get(each, 0) for each in hosts])
+    bench.row(f"{what}, allocated on its thin disk", allocated_mib(victim), "MiB", "before the resync", thin, 1.02, below=True)
 
 
 def killed_engine(bench, what, hosts):
@@ -60,8 +66,14 @@ def latency(bench, name, hosts):
     earlier = allocated(released, f"released-{len(hosts)}", len(hosts), VOLUME, port=7930)
     for each in (hosts, earlier):
         warm_up(bench, each[0].node, VOLUME)
-    seen = median_latencies(bench, stride_of(VOLUME), ours=hosts[0].node, released=earlier[0].node)
+    images = [each.image for each in earlier]
+    bare = BareMirror(bench, f"bare-{len(hosts)}", *images, port=7950)
+    waiting = BareMirror(bench, f"waiting-{len(hosts)}", *images, port=7960, options=["--receipts"])
+    seen = median_latencies(bench, stride_of(VOLUME), ours=hosts[0].node, released=earlier[0].node, bare=bare.node, waiting=waiting.node)
     bench.row(f"{name}, spread writes, median latency", seen["ours"], "us", "the earlier release", seen["released"], 1.1, below=True)
+    bench.row(f"{name}, the bare mirror with receipts, median latency", seen["waiting"], "us", "without them", seen["bare"], None)
+    bare.stop()
+    waiting.stop()
     for each in earlier:
         each.stop()
         os.unlink(each.image)

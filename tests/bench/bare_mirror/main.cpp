@@ -18,7 +18,7 @@ using namespace lockstep::bench;
 constexpr const char* usage = R"(usage: bare_mirror DISK peer ADDRESS PORT WRITES-PER-FLUSH
        bare_mirror DISK loop NODE [ADDRESS PORT]...
        bare_mirror DISK ublk [ADDRESS PORT]...
-A last word --tls encrypts the connections.
+A last word --tls encrypts the connections; --receipts delays each local write until the peers know of it.
 It prints a line when it is ready, and overwrites DISK.
 )";
 
@@ -69,7 +69,8 @@ owned_fd connected_to(const sockaddr_in& address) {
 
 int main(int argc, char** argv) try {
     const bool has_tls = std::string(argv[argc - 1]) == "--tls";
-    const std::vector<std::string> words(argv + 1, argv + argc - (has_tls ? 1 : 0));
+    const bool has_receipts = std::string(argv[argc - 1]) == "--receipts";
+    const std::vector<std::string> words(argv + 1, argv + argc - (has_tls || has_receipts ? 1 : 0));
     const std::string kind = words.size() >= 2 ? words[1] : "";
     const std::size_t own = kind == "peer" ? 5 : kind == "loop" ? 3 : kind == "ublk" ? 2 : 0;
     const bool has_peer = kind != "peer" && words.size() > own && (words.size() - own) % 2 == 0;
@@ -87,6 +88,7 @@ int main(int argc, char** argv) try {
     ring events(IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN);
     mirror to(events, owned_fd(succeeded(open(argv[1], O_RDWR | O_DIRECT), argv[1])),
               std::move(peers));
+    to.awaits_receipts = has_receipts && has_peer;
     if (kind == "ublk") {
         serve_ublk(events, to);
     }

@@ -42,15 +42,26 @@ void mirror::read(std::size_t slot, std::uint64_t offset, std::uint32_t size) {
 }
 
 void mirror::write(std::size_t slot, std::uint64_t offset, std::uint32_t size) {
-    events_.start(requests_.at(slot), [&](io_uring_sqe* entry) {
-        io_uring_prep_write_fixed(entry, disk_.get(), memory(slot), size, offset, 0);
-    });
     replicate(nbd_write, slot, offset, size);
+    if (awaits_receipts) {
+        store_big(&requests_.at(slot).header[4], nbd_receipt);
+        requests_.at(slot).awaited_receipts = peers_.size();
+    } else {
+        write_locally(slot);
+    }
     if (flush_interval != 0 && ++writes_ % flush_interval == 0) {
         events_.start(flush_, [this](io_uring_sqe* entry) {
             io_uring_prep_fsync(entry, disk_.get(), IORING_FSYNC_DATASYNC);
         });
     }
+}
+
+void mirror::write_locally(std::size_t slot) {
+    request& write = requests_.at(slot);
+    events_.start(write, [&](io_uring_sqe* entry) {
+        io_uring_prep_write_fixed(entry, disk_.get(), memory(slot), write.size,
+                                  load_big<std::uint64_t>(&write.header[16]), 0);
+    });
 }
 
 void mirror::flush(std::size_t slot) {
@@ -109,7 +120,12 @@ void mirror::peer::done(int received) {
         replies_bytes + connection.decrypt(byte_span(replies).subspan(replies_bytes),
                                            static_cast<std::size_t>(received)));
     for (; left.size() >= nbd_reply_bytes; left = left.subspan(nbd_reply_bytes)) {
-        of->one_has_it(of->requests_.at(load_big<std::uint64_t>(&left[8])));
+        const auto slot = load_big<std::uint64_t>(&left[8]);
+        if (load_big<std::uint32_t>(&left[4]) != nbd_receipt) {
+            of->one_has_it(of->requests_.at(slot));
+        } else if (--of->requests_.at(slot).awaited_receipts == 0) {
+            of->write_locally(slot);
+        }
     }
     std::memmove(replies.data(), left.data(), left.size());
     replies_bytes = left.size();

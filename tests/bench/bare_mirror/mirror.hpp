@@ -19,6 +19,8 @@ constexpr std::size_t nbd_request_bytes = 28;
 constexpr std::size_t nbd_reply_bytes = 16;
 constexpr std::uint16_t nbd_write = 1;
 constexpr std::uint16_t nbd_flush = 3;
+// Not NBD's: a flag of a write that asks for a receipt, and the status of that additional reply.
+constexpr std::uint16_t nbd_receipt = 0x8000;
 
 class mirror {
 public:
@@ -40,6 +42,8 @@ public:
 
     // After so many writes a flush begins, for which nobody waits; 0: never.
     unsigned flush_interval = 0;
+    // The local write begins only when all peers have said that they know of it.
+    bool awaits_receipts = false;
     std::function<void(std::size_t slot, std::uint32_t size)> on_done;
 
 private:
@@ -47,6 +51,7 @@ private:
         mirror* of = nullptr;
         std::uint32_t size = 0;
         std::size_t awaited = 0;
+        std::size_t awaited_receipts = 0;
         std::array<std::byte, nbd_request_bytes> header{};
 
         void done(int result) override;
@@ -69,6 +74,7 @@ private:
 
     void replicate(std::uint16_t command, std::size_t slot, std::uint64_t offset,
                    std::uint32_t size);
+    void write_locally(std::size_t slot);
     void one_has_it(request& write);
 
     ring& events_;

@@ -39,7 +39,7 @@ public:
         : events_(events), to_(to), client_(client) {
         std::iota(free_.rbegin(), free_.rend(), 0);
         to_.on_done = [this](std::size_t slot, std::uint32_t) {
-            replies_.add(0x67446698U).add(0U).add(handles_.at(slot));
+            replies_.add(reply_magic).add(0U).add(handles_.at(slot));
             free_.push_back(slot);
         };
         receive();
@@ -54,6 +54,7 @@ public:
     }
 
 private:
+    static constexpr std::uint32_t reply_magic = 0x67446698U;
     static constexpr std::size_t in_place_from = 32U << 10U;
 
     bool is_in_place() const { return missing_.size() >= in_place_from; }
@@ -118,6 +119,8 @@ private:
         missing_ = {to_.memory(slot_), size_};
         if (command == nbd_flush) {
             to_.flush(slot_);
+        } else if (load_big<std::uint16_t>(header + 4) == nbd_receipt) {
+            replies_.add(reply_magic).add(std::uint32_t{nbd_receipt}).add(handles_.at(slot_));
         }
     }
 
