@@ -25,6 +25,13 @@ void replica_link::open_link(const options::net_options& net) {
 }
 
 void replica_link::close_link() {
+    // The replica is not told if this last send fails, because it is closing the link already.
+    const std::optional<replica::peer_handle> peer = peer_;
+    peer_.reset();
+    buffer_.stop_collecting();
+    if (peer) {
+        peer_.emplace(*peer);
+    }
     wire_.close();
     compression_.reset();
     buffer_.reset();

@@ -10,6 +10,8 @@ using replica::channel;
 
 constexpr std::size_t idle_chunk_bytes = std::size_t{64} << 10;
 constexpr std::size_t busy_chunk_bytes = std::size_t{2} << 20; // a huge page
+constexpr instant collect_time_max = 2 * millisecond;
+constexpr std::uint64_t collect_bytes_max = std::uint64_t{48} << 10;
 constexpr instant release_after = 5 * second;
 
 send_buffer::send_buffer(event_loop& loop, link_user& user, socket_calls socket)
@@ -17,6 +19,7 @@ send_buffer::send_buffer(event_loop& loop, link_user& user, socket_calls socket)
 
 send_buffer::~send_buffer() {
     loop_.remove(fill_later_);
+    loop_.clear_timer(collecting_);
     loop_.clear_timer(idle_);
 }
 
@@ -26,6 +29,7 @@ void send_buffer::forget_link() {
     chunks_.clear();
     spare_.reset();
     loop_.remove(fill_later_);
+    loop_.clear_timer(collecting_);
     loop_.clear_timer(idle_);
 }
 
@@ -71,8 +75,18 @@ std::size_t send_buffer::append(const_byte_span bytes) {
     return offered - bytes.size();
 }
 
-// The socket gets the bytes before the user hears that they are sent. A user that closes the link
-// then loses no last packet, unless the socket is full.
+void send_buffer::flush() {
+    loop_.clear_timer(collecting_);
+    flushed_at_ = loop_.now();
+    socket_.send_now();
+}
+
+void send_buffer::stop_collecting() {
+    if (collecting_.set) {
+        flush();
+    }
+}
+
 void send_buffer::fill() {
     std::array<replica::output_segment, link_stream::segments_max> segments;
     const std::size_t count =
@@ -92,7 +106,12 @@ void send_buffer::fill() {
         return;
     }
     const std::uint64_t link = resets();
-    socket_.send_now();
+    if (buffered_ >= std::min(collect_bytes_max, limit_) ||
+        loop_.now() >= flushed_at_ + collect_time_max) {
+        flush();
+    } else {
+        loop_.set_timer(collecting_, flushed_at_ + collect_time_max);
+    }
     if (link == resets()) {
         user().sent(channel::data, taken);
         want_send();

@@ -1,6 +1,6 @@
 // Memory for the data connection under protocol A. It takes the user's bytes at once, up to a
 // limit, and hands them to the socket as fast as that takes them. It uses memory only for what
-// waits.
+// waits. Small writes in quick succession leave together, which saves system calls and packets.
 #pragma once
 
 #include <deque>
@@ -26,6 +26,8 @@ public:
     void set_limit(std::uint64_t bytes);
     // The user has something for the data connection.
     void want_send();
+    // Gives the socket what is being collected, so that closing the link loses no last packet.
+    void stop_collecting();
     std::uint64_t buffered_bytes() const { return buffered_; }
 
     std::size_t gather(replica::channel which,
@@ -46,6 +48,7 @@ private:
 
     void forget_link() override;
     void fill();
+    void flush();
     std::size_t append(const_byte_span bytes);
     bool add_chunk();
     void release_idle_memory();
@@ -55,10 +58,13 @@ private:
     std::uint64_t limit_ = 0;
     std::uint64_t buffered_ = 0;
     bool lends_ = false; // the socket has the user's own memory, until sent()
+    instant flushed_at_ = 0;
     std::deque<chunk> chunks_;
     std::optional<memory_arena> spare_;
     event<deferred> fill_later_{
         *this, [](deferred& self) { static_cast<event<deferred>&>(self).of.fill(); }};
+    event<timer> collecting_{*this,
+                             [](timer& self) { static_cast<event<timer>&>(self).of.flush(); }};
     event<timer> idle_{
         *this, [](timer& self) { static_cast<event<timer>&>(self).of.release_idle_memory(); }};
 };

@@ -73,6 +73,15 @@ def replicas(bench, name, count, sites, port, is_split=False):
         yield hosts[0].primary()
 
 
+@contextlib.contextmanager
+def in_memory(directory):
+    run("mount", "--mkdir", "-t", "tmpfs", "tmpfs", directory)
+    try:
+        yield
+    finally:
+        run("umount", "--lazy", directory)
+
+
 def socket_in(site):
     def enter_and_create():
         with open(site, "rb") as namespace:
@@ -130,12 +139,14 @@ def writes(bench, sites, distant):
     loads = {"commits": ("iops", 0.8, lambda on: fio(bench, on.node, "randwrite", *area, "--fdatasync=1")),
              "random writes, depth 32, for 3 s": ("iops", 0.7, lambda on: fio(bench, on.node, "randwrite", *area, *depth(32), seconds=3)),
              "a burst of 128 MiB": ("MiB/s", 0.7, lambda on: burst(on, 128))}
-    with replicas(bench, "local", 2, sites, 7910) as local, replicas(bench, "control", 3, sites, 7920) as control:
+    with replicas(bench, "local", 2, sites, 7910) as local, replicas(bench, "control", 3, sites, 7920) as control, \
+            in_memory(f"{bench.directory}/unshared-2"), replicas(bench, "unshared", 3, sites, 7930, True) as unshared:
+        candidates = {"local": local, "distant": distant, "control": control, "unshared": unshared}
         for what, (unit, goal, load) in loads.items():
-            seen = in_turns(bench, **{name: partial(drained, primary, load)
-                                      for name, primary in (("local", local), ("distant", distant), ("control", control))})
+            seen = in_turns(bench, **{name: partial(drained, primary, load) for name, primary in candidates.items()})
             bench.row(f"distant copy, {what}", seen["distant"][0], unit, "two local replicas", seen["local"][0], goal)
             bench.row(f"third local replica, {what}", seen["control"][0], unit, "two local replicas", seen["local"][0], None)
+            bench.row(f"distant copy on tmpfs, {what}", seen["unshared"][0], unit, "two local replicas", seen["local"][0], None)
 
 
 def distant_site(bench):

@@ -82,6 +82,39 @@ void a_buffer_takes_a_burst_up_to_its_limit_and_keeps_the_order(void**) {
     assert_true(wire == sender.stream);
 }
 
+void small_writes_leave_together_and_none_is_left_behind(void**) {
+    const auto loop = std::move(*event_loop::create());
+    user sender;
+    bytes wire;
+    int sends = 0;
+    send_buffer buffer(*loop, sender,
+                       {[] {},
+                        [&] {
+                            ++sends;
+                            drain(buffer, wire);
+                        }});
+    buffer.set_limit(mib);
+    const auto write = [&] {
+        sender.stream.resize(sender.stream.size() + 10);
+        buffer.want_send();
+        loop->run_once(0);
+    };
+    write();
+    assert_int_equal(wire.size(), 10);
+    for (int count = 0; count < 1000; ++count) {
+        write();
+    }
+    assert_in_range(sends, 1, 500);
+    for (int pass = 0; pass < 100 && wire.size() < sender.stream.size(); ++pass) {
+        loop->run_once(10 * millisecond);
+    }
+    assert_int_equal(wire.size(), sender.stream.size());
+    write();
+    write();
+    buffer.stop_collecting();
+    assert_int_equal(wire.size(), sender.stream.size());
+}
+
 // The size on the wire of a stream that switches to frames after 1000 bytes.
 std::size_t transferred(const bytes& stream, bool compresses) {
     user sender;
@@ -134,6 +167,7 @@ void a_malformed_frame_ends_the_link(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_buffer_takes_a_burst_up_to_its_limit_and_keeps_the_order),
+        cmocka_unit_test(small_writes_leave_together_and_none_is_left_behind),
         cmocka_unit_test(compression_shrinks_what_it_can_and_barely_grows_the_rest),
         cmocka_unit_test(after_incompressible_data_some_frames_are_not_tried),
         cmocka_unit_test(a_malformed_frame_ends_the_link),
