@@ -325,6 +325,17 @@ void all_bits_set_and_cleared(void**) {
     assert_true(subject.consistent());
 }
 
+void only_pages_with_both_kinds_of_bits_take_memory(void**) {
+    bitmap subject(std::uint64_t{100} << 31, bitmap::fill::set);
+    assert_false(subject.page_has_memory(7));
+    subject.clear_run(7 * 32768, 32767);
+    assert_true(subject.page_has_memory(7));
+    assert_int_equal(subject.find_next_set(7 * 32768), 8 * 32768 - 1);
+    subject.clear_run(8 * 32768 - 1, 1);
+    assert_false(subject.page_has_memory(7));
+    assert_int_equal(subject.find_next_set(7 * 32768), 8 * 32768);
+}
+
 void an_empty_device_has_no_bits(void**) {
     bitmap subject;
     assert_int_equal(subject.bits(), 0);
@@ -369,6 +380,7 @@ int main() {
         cmocka_unit_test(a_page_changed_while_written_stays_dirty),
         cmocka_unit_test(a_failed_page_write_leaves_it_dirty),
         cmocka_unit_test(all_bits_set_and_cleared),
+        cmocka_unit_test(only_pages_with_both_kinds_of_bits_take_memory),
         cmocka_unit_test(an_empty_device_has_no_bits),
         cmocka_unit_test(a_sparse_terabyte_is_searched_in_microseconds),
     };

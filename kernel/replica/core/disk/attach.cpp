@@ -228,6 +228,11 @@ void disk_management::read_bitmap(volume& target) {
     }
     const std::uint64_t whole_pages =
         attach_job::chunk_bytes - attach_job::chunk_bytes % own.stored_page_bytes();
+    if (job.bitmap_read == 0) {
+        // The last page is loaded whole, although the disk may have only a part of it.
+        job.buffer =
+            allocate_io_memory(std::min(whole_pages, own.bits.pages() * own.stored_page_bytes()));
+    }
     read_metadata<&disk_management::bitmap_chunk_read>(
         target, own.layout.bitmap_offset + job.bitmap_read,
         static_cast<std::uint32_t>(std::min(whole_pages, total - job.bitmap_read)));

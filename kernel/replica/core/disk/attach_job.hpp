@@ -8,6 +8,7 @@
 #include <memory>
 #include <vector>
 
+#include "kernel/format/geometry.hpp"
 #include "kernel/replica/api/arguments.hpp"
 #include "kernel/replica/api/outcome.hpp"
 #include "kernel/replica/api/ports.hpp"
@@ -24,9 +25,10 @@ inline io_memory allocate_io_memory(std::size_t bytes) {
 }
 
 struct attach_job {
-    static constexpr std::size_t chunk_bytes = 1U << 20;
+    // Of the bitmap, in one request.
+    static constexpr std::size_t chunk_bytes = 16U << 20;
 
-    io_memory buffer = allocate_io_memory(chunk_bytes);
+    io_memory buffer = allocate_io_memory(2 * format::block_bytes);
     disk_request request;
     on_outcome done;
     std::vector<std::function<void()>> waiting; // commands for the disk, until this has ended

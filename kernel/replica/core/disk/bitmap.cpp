@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <new>
 #include <utility>
 
 namespace lockstep::replica {
@@ -62,7 +63,7 @@ bool bitmap::resize(std::uint64_t device_sectors, fill new_bits) {
     next.bits_ = device_sectors / sectors_per_bit + (device_sectors % sectors_per_bit != 0 ? 1 : 0);
     next.pages_ = (next.bits_ + bits_per_page - 1) / bits_per_page;
     const std::uint64_t summary_words = words_for(next.pages_);
-    next.words_ = allocate<std::uint64_t>(next.pages_ * words_per_page);
+    next.words_.reset(new (std::nothrow) std::unique_ptr<page_words>[next.pages_]);
     next.page_counts_ = allocate<std::uint32_t>(next.pages_);
     next.any_ = allocate<std::uint64_t>(summary_words);
     next.full_ = allocate<std::uint64_t>(summary_words);
@@ -97,6 +98,27 @@ bool bitmap::resize(std::uint64_t device_sectors, fill new_bits) {
     return true;
 }
 
+const bitmap::page_words& bitmap::words_of(std::uint64_t page) const {
+    static constexpr page_words empty{};
+    static constexpr page_words full = [] {
+        page_words made{};
+        made.fill(ones);
+        return made;
+    }();
+    return words_[page] != nullptr ? *words_[page] : page_counts_[page] == 0 ? empty : full;
+}
+
+bitmap::page_words& bitmap::writable(std::uint64_t page) {
+    if (words_[page] == nullptr) {
+        words_[page] = std::make_unique<page_words>(words_of(page));
+    }
+    return *words_[page];
+}
+
+std::uint64_t bitmap::word(std::uint64_t index) const {
+    return words_of(index / words_per_page)[index % words_per_page];
+}
+
 std::uint64_t bitmap::bits_in_page(std::uint64_t page) const {
     return std::min(bits_per_page, bits_ - page * bits_per_page);
 }
@@ -108,6 +130,9 @@ std::uint64_t bitmap::clipped_end(std::uint64_t first, std::uint64_t count) cons
 void bitmap::recount(std::uint64_t page, std::uint32_t count) {
     weight_ = weight_ - page_counts_[page] + count;
     page_counts_[page] = count;
+    if (count == 0 || count == bits_per_page) {
+        words_[page].reset();
+    }
     put_flag(any_.get(), page, count != 0);
     put_flag(full_.get(), page, count == bits_in_page(page));
 }
@@ -120,20 +145,15 @@ std::uint64_t bitmap::change_in_page(std::uint64_t first, std::uint64_t end) {
         return 0;
     }
     std::uint64_t changed = 0;
-    if (end - first == bits_in_page(page)) {
-        // The whole page: nothing to count, which is most of the time that set_all() takes.
-        changed = Set ? end - first - before : before;
-        const std::uint64_t whole = end / 64;
-        std::fill(words_.get() + first / 64, words_.get() + whole, Set ? ones : 0);
-        if (end % 64 != 0) {
-            words_[whole] = Set ? mask_of(whole * 64, end) : 0;
-        }
+    if (end - first == bits_per_page) {
+        changed = Set ? bits_per_page - before : before; // recount() drops the words
     } else {
+        page_words& words = writable(page);
         for (std::uint64_t at = first; at < end; at = (at / 64 + 1) * 64) {
-            std::uint64_t& word = words_[at / 64];
+            std::uint64_t& one = words[at / 64 % words_per_page];
             const std::uint64_t mask = mask_of(at, end);
-            changed += static_cast<std::uint64_t>(std::popcount((Set ? ~word : word) & mask));
-            word = Set ? word | mask : word & ~mask;
+            changed += static_cast<std::uint64_t>(std::popcount((Set ? ~one : one) & mask));
+            one = Set ? one | mask : one & ~mask;
         }
     }
     if (changed != 0) {
@@ -210,7 +230,7 @@ std::uint64_t bitmap::count_in(std::uint64_t sector, std::uint64_t sectors) cons
 }
 
 bool bitmap::test(std::uint64_t bit) const {
-    return bit < bits_ && flag(words_.get(), bit);
+    return bit < bits_ && flag(words_of(page_of_bit(bit)).data(), bit % bits_per_page);
 }
 
 std::uint64_t bitmap::count_in_page(std::uint64_t first, std::uint64_t end) const {
@@ -220,7 +240,7 @@ std::uint64_t bitmap::count_in_page(std::uint64_t first, std::uint64_t end) cons
     }
     std::uint64_t count = 0;
     for (std::uint64_t at = first; at < end; at = (at / 64 + 1) * 64) {
-        count += static_cast<std::uint64_t>(std::popcount(words_[at / 64] & mask_of(at, end)));
+        count += static_cast<std::uint64_t>(std::popcount(word(at / 64) & mask_of(at, end)));
     }
     return count;
 }
@@ -246,8 +266,8 @@ std::uint64_t bitmap::find_next(std::uint64_t from, bool is_set) const {
         }
         from = std::max(from, page * bits_per_page);
         const std::uint64_t end = std::min(bits_, (page + 1) * bits_per_page);
-        const std::uint64_t found = next_one(
-            from, end, [&](std::uint64_t at) { return is_set ? words_[at] : ~words_[at]; });
+        const std::uint64_t found =
+            next_one(from, end, [&](std::uint64_t at) { return is_set ? word(at) : ~word(at); });
         if (found != none) {
             return found;
         }
@@ -268,13 +288,15 @@ bool bitmap::merge_words(std::uint64_t first_word, const_byte_span little_endian
         const std::uint64_t end = std::min(count, (page + 1) * words_per_page - first_word);
         std::uint64_t added = 0;
         for (; at < end; ++at) {
-            auto word = load_little<std::uint64_t>(little_endian.data() + at * 8);
+            auto received = load_little<std::uint64_t>(little_endian.data() + at * 8);
             const std::uint64_t index = first_word + at;
             if ((index + 1) * 64 > bits_) {
-                word &= mask_of(index * 64, bits_);
+                received &= mask_of(index * 64, bits_);
             }
-            added += static_cast<std::uint64_t>(std::popcount(word & ~words_[index]));
-            words_[index] |= word;
+            if (const std::uint64_t fresh = received & ~word(index); fresh != 0) {
+                added += static_cast<std::uint64_t>(std::popcount(fresh));
+                writable(page)[index % words_per_page] |= fresh;
+            }
         }
         if (added != 0) {
             recount(page, static_cast<std::uint32_t>(page_counts_[page] + added));
@@ -287,14 +309,14 @@ bool bitmap::merge_words(std::uint64_t first_word, const_byte_span little_endian
 void bitmap::copy_words(std::uint64_t first_word, byte_span out) const {
     LOCKSTEP_CHECK(out.size() % sizeof(std::uint64_t) == 0 && first_word <= words() &&
                    out.size() / sizeof(std::uint64_t) <= words() - first_word);
-    if (!out.empty()) {
-        std::memcpy(out.data(), words_.get() + first_word, out.size());
+    for (std::size_t at = 0; at < out.size(); at += sizeof(std::uint64_t)) {
+        store_little(out.data() + at, word(first_word++));
     }
 }
 
 const_byte_span bitmap::page_bytes(std::uint64_t page) const {
     LOCKSTEP_CHECK(page < pages_);
-    return std::as_bytes(std::span(words_.get() + page * words_per_page, words_per_page));
+    return std::as_bytes(std::span(words_of(page)));
 }
 
 void bitmap::load_page(std::uint64_t page, const_byte_span bytes) {
@@ -302,12 +324,12 @@ void bitmap::load_page(std::uint64_t page, const_byte_span bytes) {
     if (put_flag(dirty_.get(), page, false)) {
         --dirty_count_;
     }
-    // Empty pages, most of an attached device's, stay untouched and cost no memory.
-    if (page_counts_[page] == 0 && all_zero(bytes)) {
+    if (all_zero(bytes)) {
+        recount(page, 0);
         return;
     }
-    std::uint64_t* const words = words_.get() + page * words_per_page;
-    std::memcpy(words, bytes.data(), page_size);
+    page_words& words = writable(page);
+    std::memcpy(words.data(), bytes.data(), page_size);
     const std::uint64_t valid = bits_in_page(page);
     for (std::uint64_t at = valid / 64; at < words_per_page; ++at) {
         words[at] &= at * 64 >= valid ? 0 : mask_of(at * 64, valid);
@@ -397,14 +419,15 @@ bool bitmap::consistent() const {
         std::uint64_t count = 0;
         const std::uint64_t valid = bits_in_page(page);
         for (std::uint64_t at = 0; at < bits_per_page; ++at) {
-            const bool bit = flag(words_.get(), page * bits_per_page + at);
+            const bool bit = flag(words_of(page).data(), at);
             if (bit && at >= valid) {
                 return false;
             }
             count += bit ? 1 : 0;
         }
         if (count != page_counts_[page] || flag(any_.get(), page) != (count != 0) ||
-            flag(full_.get(), page) != (count == valid)) {
+            flag(full_.get(), page) != (count == valid) ||
+            page_has_memory(page) != (count % bits_per_page != 0)) {
             return false;
         }
         total += count;

@@ -6,10 +6,11 @@
 // bits, and two summaries tell which pages have any and which are full, so that walking a sparse
 // bitmap costs next to nothing however large the device is.
 //
-// Memory comes from resize() and track_sets(), zeroed lazily by the C library: a 16 TiB device (512
-// MiB of bits) is attached without touching it. Everything else allocates nothing.
+// Only a page with both set and clear bits has memory for its words. The others take 20 bytes each,
+// which is 16 MiB for a device of 100 TiB.
 #pragma once
 
+#include <array>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
@@ -78,10 +79,12 @@ public:
 
     // Pages, as they stand on disk from the start of the bitmap area.
     std::uint64_t pages() const { return pages_; }
+    bool page_has_memory(std::uint64_t page) const { return words_[page] != nullptr; }
     static std::uint64_t page_of_bit(std::uint64_t bit) { return bit / bits_per_page; }
     static std::uint64_t page_of_sector(std::uint64_t sector) {
         return sector / (bits_per_page * sectors_per_bit);
     }
+    // They are valid until the next change.
     const_byte_span page_bytes(std::uint64_t page) const;
     // Takes 4096 bytes read from disk in place of the page, which is then clean; bits past the end
     // of the device are dropped.
@@ -145,6 +148,12 @@ private:
         return zeroed_array<T>(static_cast<T*>(std::calloc(count > 0 ? count : 1, sizeof(T))));
     }
 
+    using page_words = std::array<std::uint64_t, page_size / sizeof(std::uint64_t)>;
+
+    const page_words& words_of(std::uint64_t page) const;
+    // The caller changes the words, and then calls recount().
+    page_words& writable(std::uint64_t page);
+    std::uint64_t word(std::uint64_t index) const;
     std::uint64_t bits_in_page(std::uint64_t page) const;
     std::uint64_t find_next(std::uint64_t from, bool is_set) const;
     void recount(std::uint64_t page, std::uint32_t count);
@@ -165,7 +174,8 @@ private:
     std::uint64_t writing_count_ = 0;
     std::uint64_t clears_ = 0;
     std::uint64_t sets_ = 0;
-    zeroed_array<std::uint64_t> words_;       // pages_ * 512
+    // Null for a page whose count is 0 or bits_per_page.
+    std::unique_ptr<std::unique_ptr<page_words>[]> words_;
     zeroed_array<std::uint32_t> page_counts_; // set bits of each page
     zeroed_array<std::uint64_t> any_;         // a bit for each page: has a set bit
     zeroed_array<std::uint64_t> full_;        // a bit for each page: has no clear bit
