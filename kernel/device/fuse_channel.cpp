@@ -4,6 +4,7 @@
 #include <poll.h>
 #include <sys/uio.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "kernel/base/check.hpp"
@@ -94,17 +95,18 @@ bool fuse_channel::read_message() {
         parts[i] = {targets[i].data(), targets[i].size()};
     }
     const ssize_t size = ::readv(fuse_.get(), parts.data(), static_cast<int>(parts.size()));
+    const int error = errno;
+    session_.received(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
     if (size >= 0) {
-        session_.received(static_cast<std::size_t>(size));
         return !closing_;
     }
-    if (errno == ENODEV) {
+    if (error == ENODEV) {
         owner_->channel_released(*this);
         return false;
     }
     // ENOENT: the request was interrupted meanwhile. Others do not happen to a valid descriptor;
     // the poll tells when to look again.
-    if (errno != EINTR && errno != ENOENT) {
+    if (error != EINTR && error != ENOENT) {
         readable_ = false;
     }
     return true;

@@ -57,9 +57,7 @@ fuse_session::fuse_session(std::string file_name, const volume_properties& prope
                            volume_io& engine, replica::buffer_pool& buffers,
                            fuse_session_owner& owner)
     : file_name_(std::move(file_name)), properties_(properties), engine_(&engine),
-      buffers_(&buffers), owner_(&owner),
-      staging_(std::make_unique_for_overwrite<std::byte[]>(replica::max_io_bytes)),
-      slots_(std::make_unique<slot[]>(requests_max)) {
+      buffers_(&buffers), owner_(&owner), slots_(std::make_unique<slot[]>(requests_max)) {
     for (std::size_t i = requests_max; i > 0; --i) {
         slot& one = slots_[i - 1];
         one.finished = slot_finished;
@@ -81,25 +79,18 @@ void fuse_session::end() {
     ended_ = true;
     buffers_->cancel(waiter_);
     queued_ = false;
+    release_targets();
 }
 
-// The kernel gives no new page to a process that is being killed, and fails the request that it
-// was about to copy there.
-bool fuse_session::prepare_for_successor() {
-    if (kernel_resends_) {
-        volatile std::byte* const staging = staging_.get();
-        for (std::size_t at = 0; at < replica::max_io_bytes; at += request_unit) {
-            staging[at] = std::byte{staging[at]};
-        }
-    }
-    return kernel_resends_;
+void fuse_session::release_targets() {
+    spare_.reset();
+    overflow_.reset();
 }
 
 void fuse_session::take_over() {
     initialized_ = true;
     kernel_resends_ = true;
     handles_ = 1;
-    prepare_for_successor();
     fuse_out_header out = {};
     out.len = sizeof out;
     out.error = notify_resend;
@@ -108,26 +99,27 @@ void fuse_session::take_over() {
 
 std::array<byte_span, 3> fuse_session::receive_targets() {
     stalled_ = true;
-    if (ended_ || (waiting_ != nullptr && !begin_data()) || !room_for_data()) {
+    if (ended_ || (waiting_ != nullptr && !begin_read()) || !room_for_data()) {
         return {};
     }
     stalled_ = false;
-    return {byte_span{header_}, spare_.bytes(), byte_span{staging_.get(), replica::max_io_bytes}};
+    return {byte_span{header_}, spare_.bytes(), overflow_.bytes().subspan(spare_.size())};
 }
 
 bool fuse_session::room_for_data() {
     if (free_ == nullptr) {
         return false;
     }
-    if (spare_ && spare_.size() >= spare_wanted_) {
-        return true;
+    if (!overflow_ && !queued_ && !buffers_->anybody_waits()) {
+        overflow_ = buffers_->allocate(replica::max_io_bytes);
     }
-    if (!queued_ && !buffers_->anybody_waits()) {
-        if (auto better = buffers_->allocate(spare_wanted_)) {
-            spare_ = std::move(better);
-        }
+    if (!overflow_) {
+        return wait_for(replica::max_io_bytes);
     }
-    return spare_ || wait_for(4096);
+    if (!spare_ && spare_wanted_ < replica::max_io_bytes && !buffers_->anybody_waits()) {
+        spare_ = buffers_->allocate(spare_wanted_);
+    }
+    return true;
 }
 
 // Nobody else gets room before a waiter does.
@@ -145,7 +137,8 @@ void fuse_session::buffer_ready(replica::buffer_pool::waiter& self) {
     session.queued_ = false;
     auto buffer = session.buffers_->allocate(self.size);
     LOCKSTEP_CHECK(buffer);
-    (session.waiting_ != nullptr ? session.waiting_->buffer : session.spare_) = std::move(buffer);
+    (session.waiting_ != nullptr ? session.waiting_->buffer : session.overflow_) =
+        std::move(buffer);
     session.owner_->wants_turn();
 }
 
@@ -153,10 +146,10 @@ void fuse_session::received(std::size_t size) {
     fuse_in_header header;
     std::memcpy(&header, header_.data(), sizeof header);
     // The kernel writes whole messages, and says how long they are.
-    if (ended_ || size < sizeof header || header.len != size) {
-        return;
+    if (!ended_ && size >= sizeof header && header.len == size) {
+        dispatch(header, size);
     }
-    dispatch(header, size);
+    release_targets();
 }
 
 void fuse_session::dispatch(const fuse_in_header& header, std::size_t size) {
@@ -243,14 +236,15 @@ void fuse_session::initialize(const fuse_in_header& header, std::size_t size) {
 // A name may reach from the header into the payload's place; NUL ends it.
 bool fuse_session::names_our_file(std::size_t size) const {
     const std::size_t length = size - sizeof(fuse_in_header);
+    const replica::buffer_ref& rest = spare_ ? spare_ : overflow_;
     if (length != file_name_.size() + 1 ||
-        length > header_bytes - sizeof(fuse_in_header) + spare_.size()) {
+        length > header_bytes - sizeof(fuse_in_header) + rest.size()) {
         return false;
     }
     const char* const wanted = file_name_.c_str();
     const std::size_t first = std::min(length, header_bytes - sizeof(fuse_in_header));
     return std::memcmp(header_.data() + sizeof(fuse_in_header), wanted, first) == 0 &&
-           std::memcmp(spare_.data(), wanted + first, length - first) == 0;
+           std::memcmp(rest.data(), wanted + first, length - first) == 0;
 }
 
 void fuse_session::look_up(const fuse_in_header& header, std::size_t size) {
@@ -340,8 +334,9 @@ void fuse_session::read(const fuse_in_header& header, std::size_t size) {
     one.op = operation::read;
     one.offset = asked.offset;
     one.size = wanted;
+    release_targets();
     waiting_ = &one;
-    begin_data();
+    begin_read();
 }
 
 void fuse_session::write(const fuse_in_header& header, std::size_t size) {
@@ -361,58 +356,41 @@ void fuse_session::write(const fuse_in_header& header, std::size_t size) {
     one.op = operation::write;
     one.offset = asked.offset;
     one.size = asked.size;
-    waiting_ = &one;
-    begin_data();
+    place_payload(one);
+    submit(one);
 }
 
-// Goes on with the request that waits for a buffer. False: it still waits.
-bool fuse_session::begin_data() {
+// Goes on with the read that waits for a buffer. False: it still waits.
+bool fuse_session::begin_read() {
     slot& one = *waiting_;
-    if (one.op == operation::write) {
-        if (!place_payload(one)) {
-            return false;
-        }
-    } else if (!one.buffer) {
-        if (!queued_ && !buffers_->anybody_waits()) {
-            one.buffer = buffers_->allocate(one.size);
-        }
-        if (!one.buffer) {
-            return wait_for(one.size);
-        }
+    if (!one.buffer && !queued_ && !buffers_->anybody_waits()) {
+        one.buffer = buffers_->allocate(one.size);
+    }
+    if (!one.buffer) {
+        return wait_for(one.size);
     }
     waiting_ = nullptr;
     submit(one);
     return true;
 }
 
-// The payload begins in the spare buffer and may go on in the staging area.
-bool fuse_session::place_payload(slot& one) {
-    const std::uint32_t wanted = std::bit_ceil(std::max(one.size, replica::buffer_pool::smallest));
+// The payload begins in the spare buffer and may go on in the overflow buffer.
+void fuse_session::place_payload(slot& one) {
+    spare_wanted_ = std::bit_ceil(std::max(one.size, replica::buffer_pool::smallest));
     const bool fits = one.size <= spare_.size();
-    if (fits && spare_.capacity() <= wanted * 4) {
-        spare_wanted_ = wanted;
-        one.buffer = std::move(spare_);
-        return true;
+    if (!fits) {
+        std::ranges::copy(spare_.bytes(), overflow_.data());
     }
+    replica::buffer_ref& whole = fits ? spare_ : overflow_;
     // A small payload does not keep a large buffer from others, if a small one can be had.
-    if (!one.buffer && !queued_ && !buffers_->anybody_waits()) {
+    if (whole.capacity() > spare_wanted_ * 4 && !buffers_->anybody_waits()) {
         one.buffer = buffers_->allocate(one.size);
     }
-    if (!one.buffer && fits) {
-        one.buffer = std::move(spare_);
-        return true;
+    if (one.buffer) {
+        std::memcpy(one.buffer.data(), whole.data(), one.size);
+    } else {
+        one.buffer = std::move(whole);
     }
-    if (!one.buffer) {
-        return wait_for(one.size);
-    }
-    const std::uint32_t first = std::min(one.size, spare_.size());
-    std::memcpy(one.buffer.data(), spare_.data(), first);
-    std::memcpy(one.buffer.data() + first, staging_.get(), one.size - first);
-    if (spare_wanted_ != wanted) {
-        spare_wanted_ = wanted;
-        spare_.reset();
-    }
-    return true;
 }
 
 void fuse_session::flush(const fuse_in_header& header) {

@@ -6,8 +6,9 @@
 // apart, and the payload lands in an aligned buffer of the pool, where the replica wants it.
 //
 // A read() of /dev/fuse must offer room for the longest message, whatever comes. What is offered
-// is a buffer of the size that the last writes had, and a staging area behind it; a payload that
-// reaches into the staging area is copied.
+// is a buffer of the size that the last write had, and the rest of a buffer of the largest size.
+// A payload is copied only if its size differs from the last one. The session holds no buffer
+// between two messages, so one large buffer in the pool is enough for progress.
 #pragma once
 
 #include <array>
@@ -53,7 +54,7 @@ public:
     // Where the next message goes: header_bytes for the header, then payload. All empty: no
     // message can be taken now; wants_turn() tells when.
     std::array<byte_span, 3> receive_targets();
-    // A message of `size` bytes has been put there.
+    // A message of `size` bytes has been put there. With 0 there was none.
     void received(std::size_t size);
 
     void grow(std::uint64_t size_bytes) { properties_.size_bytes = size_bytes; }
@@ -61,7 +62,7 @@ public:
     // promotion need not wait for every peer's disk. The first write ends this too.
     void skip_flushes(bool skipped) { skips_flushes_ = skipped; }
     // False: this kernel would not send open requests again to another engine.
-    bool prepare_for_successor();
+    bool prepare_for_successor() const { return kernel_resends_; }
     // Of that one, in place of the kernel's first messages: asks for them.
     void take_over();
     // No reply is sent any more. What the engine has goes on until idle().
@@ -91,8 +92,9 @@ private:
     void allocate_range(const fuse_in_header& header, std::size_t size);
 
     bool names_our_file(std::size_t size) const;
-    bool begin_data();
-    bool place_payload(slot& one);
+    bool begin_read();
+    void place_payload(slot& one);
+    void release_targets();
     bool room_for_data();
     bool wait_for(std::uint32_t size);
     bool is_file(const fuse_in_header& header) const;
@@ -114,12 +116,12 @@ private:
     fuse_session_owner* owner_;
 
     alignas(8) std::array<std::byte, header_bytes> header_ = {};
-    replica::buffer_ref spare_;            // takes the next write's payload
-    std::uint32_t spare_wanted_ = 4096;    // how large it should be
-    std::unique_ptr<std::byte[]> staging_; // takes what does not fit into it
+    replica::buffer_ref spare_;         // takes the next write's payload; may be empty
+    std::uint32_t spare_wanted_ = 4096; // how large it should be
+    replica::buffer_ref overflow_;      // takes the rest, at the same offsets
     std::unique_ptr<slot[]> slots_;
     slot* free_ = nullptr;
-    slot* waiting_ = nullptr; // a request that waits for a buffer; no message is taken meanwhile
+    slot* waiting_ = nullptr; // a read that waits for a buffer; no message is taken meanwhile
     std::uint32_t in_engine_ = 0;
     unsigned handles_ = 0;
     bool initialized_ = false;

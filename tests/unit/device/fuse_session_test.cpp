@@ -351,8 +351,7 @@ void an_empty_pool_stops_the_messages_and_nothing_is_lost(void**) {
         all.push_back(std::move(one));
     }
     const bytes data = pattern(65536, 5);
-    assert_true(w.kernel.write(2, 0, data)); // fits only into the staging area
-    assert_true(w.engine.log.empty());
+    assert_true(w.kernel.write(2, 0, data)); // it keeps the overflow buffer
     assert_false(w.kernel.read(3, 0, 512));
     w.kernel.turn_wanted = false;
     all.clear();
@@ -362,6 +361,21 @@ void an_empty_pool_stops_the_messages_and_nothing_is_lost(void**) {
     assert_int_equal(w.kernel.error(2), 0);
     assert_int_equal(w.kernel.error(3), 0);
     assert_memory_equal(w.engine.bytes.data(), data.data(), data.size());
+}
+
+void one_large_buffer_serves_any_sequence_of_requests(void**) {
+    world w(mib);
+    std::uint64_t unique = 2;
+    for (const std::size_t size : {std::size_t{512}, mib, mib, std::size_t{65536}, mib}) {
+        const bytes data = pattern(size, static_cast<unsigned>(unique));
+        assert_true(w.kernel.write(unique++, 0, data));
+        w.engine.run();
+        assert_memory_equal(w.engine.bytes.data(), data.data(), size);
+        assert_true(w.kernel.read(unique, 0, mib));
+        w.engine.run();
+        assert_int_equal(w.kernel.error(unique++), 0);
+        assert_int_equal(w.pool.used_bytes(), 0);
+    }
 }
 
 void more_requests_than_slots_wait_for_one(void**) {
@@ -410,6 +424,7 @@ int main() {
         cmocka_unit_test(what_it_does_not_know_is_refused_once_and_for_all),
         cmocka_unit_test(malformed_messages_hurt_nothing),
         cmocka_unit_test(an_empty_pool_stops_the_messages_and_nothing_is_lost),
+        cmocka_unit_test(one_large_buffer_serves_any_sequence_of_requests),
         cmocka_unit_test(more_requests_than_slots_wait_for_one),
         cmocka_unit_test(after_the_end_nothing_is_answered_and_everything_comes_back),
     };
