@@ -225,15 +225,9 @@ result<> process::start_rooms() {
         lock_code(); // the keeper has locked its own program, which may be an older one
     }
     ask_for_cpu_latency();
-    auto peer = host::memory_arena::create(std::size_t{settings_.peer_buffers_mib} << 20);
-    auto client = host::memory_arena::create(std::size_t{settings_.client_buffers_mib} << 20);
-    if (!peer || !client) {
-        return tl::unexpected(!peer ? peer.error() : client.error());
+    if (auto mapped = map_memory(); !mapped) {
+        return mapped;
     }
-    peer_memory_ = std::make_unique<host::memory_arena>(std::move(*peer));
-    client_memory_ = std::make_unique<host::memory_arena>(std::move(*client));
-    peer_buffers_ = std::make_unique<replica::buffer_pool>(peer_memory_->bytes());
-    client_buffers_ = std::make_unique<replica::buffer_pool>(client_memory_->bytes());
 
     host::volume_disks::settings disks;
     disks.files_allowed = settings_.files_as_disks;
@@ -256,11 +250,30 @@ result<> process::start_rooms() {
         host::replica_ports::parts{*loop_, *keeper_, claims_, *log_, disks, helpers,
                                    settings_.faults, in_sync_note_path()},
         hooks);
-    resource_ = std::make_unique<replica::resource>(settings_.resource, *ports_,
-                                                    replica::memory_pools{*peer_buffers_},
+    replica::memory_pools memory{peer_buffers_->pool()};
+    memory.objects = pools_.get();
+    resource_ = std::make_unique<replica::resource>(settings_.resource, *ports_, memory,
                                                     settings_.options, settings_.read_lease_ms);
     ports_->connect_to(*resource_);
     return start_front_ends();
+}
+
+result<> process::map_memory() {
+    const host::memory_growth::calls told{[this] {
+                                              if (resource_ != nullptr) {
+                                                  resource_->memory_has_grown();
+                                              }
+                                          },
+                                          [this] { return settings_.faults.strikes_memory(); }};
+    auto peer = host::growing_buffers::create(*loop_, settings_.peer_buffers_mib, told);
+    auto client = host::growing_buffers::create(*loop_, settings_.client_buffers_mib, told);
+    if (!peer || !client) {
+        return tl::unexpected(!peer ? peer.error() : client.error());
+    }
+    peer_buffers_ = std::move(*peer);
+    client_buffers_ = std::move(*client);
+    pools_ = std::make_unique<host::growing_pools>(*loop_, told);
+    return {};
 }
 
 result<> process::start_front_ends() {
@@ -280,8 +293,8 @@ result<> process::start_front_ends() {
                                       "; it is given a new one");
         volumes_->publish_anew(volume);
     };
-    auto front_ends =
-        device::front_ends::create(*loop_, *keeper_, *this, *client_buffers_, std::move(front));
+    auto front_ends = device::front_ends::create(*loop_, *keeper_, *this, client_buffers_->pool(),
+                                                 std::move(front));
     if (!front_ends) {
         return tl::unexpected(front_ends.error());
     }

@@ -16,8 +16,9 @@
 #include "kernel/engine_target.hpp"
 #include "kernel/engine_volumes.hpp"
 #include "kernel/host/claims.hpp"
+#include "kernel/host/growing_buffers.hpp"
+#include "kernel/host/growing_pools.hpp"
 #include "kernel/host/keeper.hpp"
-#include "kernel/host/locked_memory.hpp"
 #include "kernel/host/log_queue.hpp"
 #include "kernel/host/replica_ports.hpp"
 #include "kernel/host/run_note.hpp"
@@ -61,6 +62,7 @@ private:
     result<> claim_resource();
     result<> start_keeper();
     result<> start_rooms();
+    result<> map_memory();
     void ask_for_cpu_latency();
     result<> start_front_ends();
     void start_server(owned_fd listening, bool is_successor);
@@ -153,10 +155,9 @@ private:
     std::unique_ptr<host::event_loop> loop_;
     std::unique_ptr<host::cpu_latency_request> cpu_latency_;
     std::unique_ptr<host::log_queue> log_;
-    std::unique_ptr<host::memory_arena> peer_memory_;
-    std::unique_ptr<host::memory_arena> client_memory_;
-    std::unique_ptr<replica::buffer_pool> peer_buffers_;
-    std::unique_ptr<replica::buffer_pool> client_buffers_;
+    std::unique_ptr<host::growing_buffers> peer_buffers_;
+    std::unique_ptr<host::growing_buffers> client_buffers_;
+    std::unique_ptr<host::growing_pools> pools_;
     std::unique_ptr<host::replica_ports> ports_;
     std::unique_ptr<replica::resource> resource_;
     std::unique_ptr<device::front_ends> front_ends_;

@@ -121,11 +121,11 @@ const std::vector<option>& table() {
              to.restart = true;
              return true;
          }},
-        {"peer-buffers", "MIB", "memory for data from the peer and resync (6)",
+        {"peer-buffers", "MIB", "memory under load, for data from the peer and resync (6)",
          [](settings& to, const std::string& text) {
              return set_number(to.peer_buffers_mib, text, 4, 1024);
          }},
-        {"client-buffers", "MIB", "memory for data of local clients (6)",
+        {"client-buffers", "MIB", "memory under load, for data of local clients (6)",
          [](settings& to, const std::string& text) {
              return set_number(to.client_buffers_mib, text, 4, 1024);
          }},
@@ -156,7 +156,7 @@ const std::vector<option>& table() {
          }},
         {"enable-faults", "MASK",
          "disk errors on purpose: 1 metadata write, 2 read, 4 resync write, 8 read, 16 data write, "
-         "32 read; the sum of those wanted",
+         "32 read, 256 memory; the sum of those wanted",
          [](settings& to, const std::string& text) {
              return set_number(to.faults.kinds, text, 0, host::fault_settings::kinds_all);
          }},

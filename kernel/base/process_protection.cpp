@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <link.h>
+#include <malloc.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <unistd.h>
@@ -100,6 +101,16 @@ std::vector<std::string> protect_process() {
 
 void lock_code() {
     ::dl_iterate_phdr(lock_segments, nullptr);
+}
+
+void release_free_heap() {
+    const std::size_t bytes = ::mallinfo2().arena;
+    const char* const heap = static_cast<const char*>(::sbrk(0)) - bytes;
+    if (is_protected && bytes != 0) {
+        ::munlock(heap, bytes);
+        ::malloc_trim(0);
+        ::mlock2(heap, ::mallinfo2().arena, MLOCK_ONFAULT);
+    }
 }
 
 void give_up_protection() {

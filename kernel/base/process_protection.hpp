@@ -14,6 +14,9 @@ std::vector<std::string> protect_process();
 // the system disk. All processes of the program share these pages, so one of them is enough.
 void lock_code();
 
+// Gives the free pages of the heap back to the kernel, although they are locked.
+void release_free_heap();
+
 // A child inherits the last two measures of protect_process(), unless it calls this.
 void give_up_protection();
 

@@ -332,7 +332,7 @@ result<std::unique_ptr<front_ends>> front_ends::create(host::event_loop& loop, h
                                                        replica::buffer_pool& buffers,
                                                        front_end_settings settings) {
     constexpr std::size_t buffer_bytes_min = 2U << 20;
-    if (buffers.capacity_bytes() < buffer_bytes_min) {
+    if (buffers.limit_bytes() < buffer_bytes_min) {
         return fail("the pool of buffers is too small for the front ends", {},
                     "give it at least 2 MiB");
     }

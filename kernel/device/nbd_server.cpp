@@ -198,11 +198,11 @@ void nbd_server::take_out_the_dead() {
 }
 
 std::size_t nbd_server::connections_max() const {
-    return std::min<std::size_t>(buffers_.capacity_bytes() / 4 * 3 / replica::max_io_bytes, 16);
+    return std::min<std::size_t>(buffers_.limit_bytes() / 4 * 3 / replica::max_io_bytes, 16);
 }
 
 std::size_t nbd_server::buffer_quota() const {
-    return std::max<std::size_t>(buffers_.capacity_bytes() / 4 * 3 / connection_count_,
+    return std::max<std::size_t>(buffers_.limit_bytes() / 4 * 3 / connection_count_,
                                  replica::max_io_bytes);
 }
 

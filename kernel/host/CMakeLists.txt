@@ -5,6 +5,7 @@ lockstep_room(kernel/host
   SOURCES backing_disk.cpp claims.cpp cpu_latency.cpp discard_server.cpp disk_pieces.cpp event_loop.cpp fault_injection.cpp helper_calls.cpp keeper.cpp keeper_job.cpp keeper_message.cpp keeper_operations.cpp
           keeper_process.cpp open_disk.cpp helper_run.cpp peer_link.cpp link_listener.cpp link_setup.cpp
           link_stream.cpp late_acks.cpp socket_address.cpp log_queue.cpp log_record.cpp log_writer.cpp locked_memory.cpp
+          memory_growth.cpp growing_buffers.cpp growing_pools.cpp
           replica_link.cpp replica_ports.cpp send_buffer.cpp link_compression.cpp compressed_frames.cpp
           resync_marks.cpp run_note.cpp succession.cpp discard_guarantee.cpp volume_disks.cpp
           undo_gate.cpp undo_server.cpp tls_link.cpp tls_loader.cpp tls_stream.cpp mapper_table.cpp

@@ -1,6 +1,7 @@
 #include "kernel/host/event_loop.hpp"
 
 #include <liburing.h>
+#include <sys/mman.h>
 #include <time.h>
 
 #include <algorithm>
@@ -170,6 +171,11 @@ void event_loop::fallocate(completion& on, int fd, int mode, std::uint64_t offse
     const auto entry = start(on);
     io_uring_prep_fallocate(entry.sqe, fd, mode, static_cast<off_t>(offset),
                             static_cast<off_t>(size));
+}
+
+void event_loop::populate(completion& on, void* memory, std::size_t size) {
+    const auto entry = start(on);
+    io_uring_prep_madvise(entry.sqe, memory, static_cast<off_t>(size), MADV_POPULATE_WRITE);
 }
 
 void event_loop::recv(completion& on, int fd, void* memory, std::size_t size, int flags) {

@@ -124,6 +124,9 @@ public:
     // mode: FALLOC_FL_*.
     void fallocate(completion& on, int fd, int mode, std::uint64_t offset, std::uint64_t size);
 
+    // A worker thread of the kernel allocates the pages (Linux 5.14), and keeps their content.
+    void populate(completion& on, void* memory, std::size_t size);
+
     void recv(completion& on, int fd, void* memory, std::size_t size, int flags = 0);
     void send(completion& on, int fd, const void* memory, std::size_t size, int flags = 0);
     void recvmsg(completion& on, int fd, msghdr* message, int flags = 0);

@@ -14,8 +14,12 @@ namespace lockstep::host {
 
 struct fault_settings {
     // Bit: 0 metadata write, 1 metadata read, 2 resync write, 3 resync read, 4 data write, 5 data
-    // read. The others of DRBD (read-ahead, memory, receive) are not of a disk.
-    static constexpr std::uint32_t kinds_all = 0x3f;
+    // read, 8 memory beyond the reserve. DRBD's others (read-ahead, bitmap, receive) don't exist.
+    static constexpr std::uint32_t kind_memory = 0x100;
+    static constexpr std::uint32_t kinds_all = 0x3f | kind_memory;
+
+    // Unlike a disk's requests, all allocations fail, whatever the rate is.
+    bool strikes_memory() const { return (kinds & kind_memory) != 0; }
 
     std::uint32_t kinds = 0;
     std::uint32_t rate = 0;   // percent of the requests of these kinds; 0: none

@@ -6,6 +6,8 @@
 #include <cstring>
 #include <utility>
 
+#include "kernel/base/check.hpp"
+
 namespace lockstep::host {
 
 namespace {
@@ -14,7 +16,22 @@ constexpr std::size_t huge_page = 2U << 20;
 
 } // namespace
 
+void touch_pages(byte_span memory) {
+    volatile std::byte* const first = memory.data();
+    for (std::size_t at = 0; at < memory.size(); at += 4096) {
+        first[at] = std::byte{first[at]};
+    }
+}
+
 result<memory_arena> memory_arena::create(std::size_t bytes) {
+    auto made = map(bytes, bytes);
+    if (made) {
+        std::memset(made->memory_, 0, bytes);
+    }
+    return made;
+}
+
+result<memory_arena> memory_arena::map(std::size_t bytes, std::size_t huge_bytes) {
     const std::size_t mapped = bytes + huge_page;
     void* const raw =
         ::mmap(nullptr, mapped, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
@@ -30,18 +47,34 @@ result<memory_arena> memory_arena::create(std::size_t bytes) {
     if (head != huge_page) {
         ::munmap(begin + head + bytes, huge_page - head);
     }
-    // A request then lies in one piece: the disk's driver pins and maps it at once.
-    ::madvise(begin + head, bytes, MADV_HUGEPAGE);
-    std::memset(begin + head, 0, bytes);
-    return memory_arena(begin + head, bytes);
+    memory_arena made(begin + head, bytes, huge_bytes);
+    made.advise();
+    return made;
+}
+
+// In a huge page a request lies in one piece: the disk's driver pins and maps it at once.
+void memory_arena::advise() const {
+    ::madvise(memory_, huge_bytes_, MADV_HUGEPAGE);
+    ::madvise(memory_ + huge_bytes_, size_ - huge_bytes_, MADV_NOHUGEPAGE);
+}
+
+// MADV_DONTNEED refuses locked memory.
+void memory_arena::discard(std::size_t offset, std::size_t bytes) {
+    if (bytes != 0) {
+        LOCKSTEP_CHECK(::mmap(memory_ + offset, bytes, PROT_READ | PROT_WRITE,
+                              MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) != MAP_FAILED);
+        advise();
+    }
 }
 
 memory_arena::memory_arena(memory_arena&& other) noexcept
-    : memory_(std::exchange(other.memory_, nullptr)), size_(std::exchange(other.size_, 0)) {}
+    : memory_(std::exchange(other.memory_, nullptr)), size_(std::exchange(other.size_, 0)),
+      huge_bytes_(other.huge_bytes_) {}
 
 memory_arena& memory_arena::operator=(memory_arena&& other) noexcept {
     std::swap(memory_, other.memory_);
     std::swap(size_, other.size_);
+    std::swap(huge_bytes_, other.huge_bytes_);
     return *this;
 }
 

@@ -12,7 +12,8 @@
 namespace lockstep::host {
 
 log_queue::log_queue(event_loop& loop, int socket, std::size_t lines)
-    : loop_(loop), socket_(socket), ring_(lines), room_(*this) {}
+    : loop_(loop), socket_(socket), ring_(std::make_unique_for_overwrite<line[]>(lines)),
+      lines_(lines), room_(*this) {}
 
 log_queue::~log_queue() {
     LOCKSTEP_CHECK(!room_.pending);
@@ -28,11 +29,11 @@ void log_queue::put(log_severity severity, std::string_view text) {
     if (count_ == 0 && dropped_ == 0 && send_log_record(socket_, severity, text)) {
         return;
     }
-    if (count_ == ring_.size()) {
+    if (count_ == lines_) {
         ++dropped_;
         ++dropped_total_;
     } else {
-        line& to = ring_[(first_ + count_) % ring_.size()];
+        line& to = ring_[(first_ + count_) % lines_];
         to.severity = severity;
         to.size = static_cast<std::uint16_t>(std::min(text.size(), log_text_max));
         std::memcpy(to.text, text.data(), to.size);
@@ -53,7 +54,7 @@ bool log_queue::send_waiting() {
         if (!send_log_record(socket_, next.severity, {next.text, next.size})) {
             return false;
         }
-        first_ = (first_ + 1) % ring_.size();
+        first_ = (first_ + 1) % lines_;
         --count_;
     }
     if (dropped_ != 0) {

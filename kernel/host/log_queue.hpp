@@ -5,8 +5,8 @@
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string_view>
-#include <vector>
 
 #include "kernel/host/event_loop.hpp"
 #include "kernel/host/log_record.hpp"
@@ -49,7 +49,8 @@ private:
     int socket_;
     log_severity level_ = log_severity::info;
     recent_log recent_;
-    std::vector<line> ring_;
+    std::unique_ptr<line[]> ring_; // only the lines that were used have pages
+    std::size_t lines_;
     std::size_t first_ = 0;
     std::size_t count_ = 0;
     std::uint64_t dropped_ = 0; // since the last time that this was told

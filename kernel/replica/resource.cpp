@@ -52,6 +52,13 @@ void resource::expire() {
     }
 }
 
+void resource::memory_has_grown() {
+    for (auto& [number, each] : parts_->volumes) {
+        each->retry_pump = true;
+    }
+    parts_->settle();
+}
+
 void resource::submit(io_request& request) {
     parts_->resource_options.auto_promote ? parts_->access.submit(request)
                                           : parts_->writes.submit(request);

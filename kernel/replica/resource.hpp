@@ -54,6 +54,8 @@ public:
     // When expire() wants to be called next; `never` if not at all. Changes with every event.
     instant next_deadline() const;
     void expire();
+    // The buffers for the peers, or the pages of the object pools, have grown.
+    void memory_has_grown();
 
     // --- front ends ---
     // See io_request. Refused requests (not Primary, out of range) end through io_done() as well.

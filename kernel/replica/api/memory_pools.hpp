@@ -6,7 +6,7 @@
 
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/containers/buffer_pool.hpp"
-#include "kernel/replica/containers/object_pool.hpp"
+#include "kernel/replica/containers/pool_memory.hpp"
 
 namespace lockstep::replica {
 
@@ -38,7 +38,7 @@ struct memory_pools {
     std::size_t application_requests_max = 2048;
     // What the peer and the resync may have under way here.
     std::size_t peer_requests_max = 3072;
-    pool_filling filling = pool_filling::at_once;
+    pool_memory* objects = nullptr; // null: the heap
     // Of each activity log, whatever al-extents says: with few a small device makes it forget.
     std::uint32_t log_slots_max = UINT32_MAX;
     write_intent_policy write_intent{};

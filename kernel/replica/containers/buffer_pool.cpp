@@ -16,7 +16,9 @@ std::uint32_t buffer_ref::capacity() const {
     return block_ == nullptr ? 0 : buffer_pool::smallest << block_->order;
 }
 
-buffer_pool::buffer_pool(byte_span arena) {
+buffer_pool::buffer_pool(byte_span arena, std::size_t absent_bytes, buffer_supplier* supplier)
+    : supplier_(supplier), reserve_at_(absent_bytes) {
+    LOCKSTEP_CHECK(absent_bytes % largest == 0 && absent_bytes <= arena.size());
     LOCKSTEP_CHECK(reinterpret_cast<std::uintptr_t>(arena.data()) % smallest == 0);
     free_lists_.fill(nil);
     const std::size_t count = arena.size() / smallest;
@@ -27,7 +29,7 @@ buffer_pool::buffer_pool(byte_span arena) {
         blocks_[at].memory = arena.data() + at * smallest;
     }
     // The largest block that is aligned within the arena and still fits, again and again.
-    for (std::size_t at = 0; at < count;) {
+    for (std::size_t at = absent_bytes / smallest; at < count;) {
         std::uint8_t order = orders - 1;
         while (at % (std::size_t{1} << order) != 0 || at + (std::size_t{1} << order) > count) {
             --order;
@@ -83,7 +85,51 @@ bool buffer_pool::available(std::uint32_t size) const {
             return true;
         }
     }
+    report_shortage();
     return false;
+}
+
+bool buffer_pool::has_free(std::size_t bytes) const {
+    if (free_bytes_ < bytes) {
+        report_shortage();
+    }
+    return free_bytes_ >= bytes;
+}
+
+void buffer_pool::report_shortage() const {
+    if (supplier_ != nullptr) {
+        supplier_->ran_short();
+    }
+}
+
+void buffer_pool::grow(std::size_t bytes) {
+    LOCKSTEP_CHECK(bytes % largest == 0 && bytes <= absent_bytes());
+    for (; bytes > 0; bytes -= largest, grown_bytes_ += largest) {
+        put_free(static_cast<index>(grown_bytes_ / smallest), orders - 1);
+    }
+    wake_waiters();
+}
+
+bool buffer_pool::shrink(std::size_t bytes) {
+    LOCKSTEP_CHECK(bytes % largest == 0 && bytes <= grown_bytes_);
+    for (std::size_t at = grown_bytes_ - bytes; at < grown_bytes_; at += largest) {
+        if (!blocks_[at / smallest].free || blocks_[at / smallest].order != orders - 1) {
+            return false;
+        }
+    }
+    free_bytes_min_ -= std::min(free_bytes_min_, bytes);
+    for (; bytes > 0; bytes -= largest) {
+        grown_bytes_ -= largest;
+        take_free(static_cast<index>(grown_bytes_ / smallest));
+    }
+    return true;
+}
+
+buffer_ref buffer_pool::allocate_urgently(std::uint32_t size) {
+    if (supplier_ != nullptr && !available(size)) {
+        supplier_->supply_now();
+    }
+    return allocate(size);
 }
 
 buffer_ref buffer_pool::allocate(std::uint32_t size) {
@@ -93,6 +139,7 @@ buffer_ref buffer_pool::allocate(std::uint32_t size) {
         ++order;
     }
     if (order == orders) {
+        report_shortage();
         return {};
     }
     const index at = free_lists_[order];

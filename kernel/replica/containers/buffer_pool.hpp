@@ -6,6 +6,9 @@
 // half (the "buddy") when both are free, so the pool never wears out by fragmentation: once the
 // buffers are back, the large blocks are.
 //
+// The beginning of the arena may be absent. Its owner, the supplier, adds that part when the pool
+// runs short, and takes it back later. The rest is a reserve, which is always there.
+//
 // One thread only: counts are plain integers. Nothing is allocated after construction.
 #pragma once
 
@@ -78,6 +81,15 @@ private:
     detail::buffer_block* block_ = nullptr;
 };
 
+class buffer_supplier {
+public:
+    virtual ~buffer_supplier() = default;
+    // It may call buffer_pool::grow() later, but not from inside this call.
+    virtual void ran_short() = 0;
+    // It calls buffer_pool::grow() before it returns, unless nothing is absent.
+    virtual void supply_now() = 0;
+};
+
 class buffer_pool {
 public:
     static constexpr std::uint32_t smallest = 4096;
@@ -85,7 +97,9 @@ public:
 
     // The arena is aligned to 4096, stays the owner's, and outlives the pool; what is left over
     // of whole MiB is used in smaller blocks, what is left over of 4 KiB is not used.
-    explicit buffer_pool(byte_span arena);
+    // The first `absent_bytes`, whole MiB, are left to grow().
+    explicit buffer_pool(byte_span arena, std::size_t absent_bytes = 0,
+                         buffer_supplier* supplier = nullptr);
     ~buffer_pool();
     buffer_pool(const buffer_pool&) = delete;
     buffer_pool& operator=(const buffer_pool&) = delete;
@@ -94,12 +108,24 @@ public:
     buffer_ref allocate(std::uint32_t size);
     // Whether allocate(size) would succeed.
     bool available(std::uint32_t size) const;
+    bool has_free(std::size_t bytes) const;
+    // For a caller that cannot wait. Using the buffer may make the kernel allocate its pages.
+    buffer_ref allocate_urgently(std::uint32_t size);
 
-    std::size_t capacity_bytes() const { return blocks_.size() * smallest; }
+    // The absent part is added from its beginning, in whole MiB.
+    void grow(std::size_t bytes);
+    // Takes back what was added last. False: a buffer there is in use.
+    bool shrink(std::size_t bytes);
+    std::size_t grown_bytes() const { return grown_bytes_; }
+    std::size_t absent_bytes() const { return reserve_at_ - grown_bytes_; }
+
+    std::size_t limit_bytes() const { return blocks_.size() * smallest; }
+    std::size_t capacity_bytes() const { return limit_bytes() - absent_bytes(); }
     std::size_t free_bytes() const { return free_bytes_; }
     std::size_t used_bytes() const { return capacity_bytes() - free_bytes_; }
-    // The least that was ever free: what tells whether the arena is large enough.
+    // The least that was free since restart_minimum().
     std::size_t free_bytes_min() const { return free_bytes_min_; }
+    void restart_minimum() { free_bytes_min_ = free_bytes_; }
 
     // Somebody who found no room. Owned by the one who waits, unmoved while waiting.
     struct waiter {
@@ -133,7 +159,11 @@ private:
     void take_free(index at);
     void release(detail::buffer_block& block);
     void wake_waiters();
+    void report_shortage() const;
 
+    buffer_supplier* supplier_;
+    std::size_t reserve_at_; // an offset in the arena
+    std::size_t grown_bytes_ = 0;
     std::vector<detail::buffer_block> blocks_;
     std::array<index, orders> free_lists_{};
     std::size_t free_bytes_ = 0;

@@ -2,41 +2,46 @@
 // is left, take() says so and the caller waits (backpressure), or lets the pool grow.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
-#include <cstdint>
 #include <functional>
 #include <memory>
+#include <utility>
 #include <vector>
 
 #include "kernel/base/check.hpp"
+#include "kernel/replica/containers/pool_memory.hpp"
 
 namespace lockstep::replica {
 
-// When the objects are made. An engine must not wait for a page while it writes one out, so it
-// touches them all at once; a simulation, which starts engines by the million, need not.
-enum class pool_filling : std::uint8_t { at_once, as_needed };
-
 // T is default-constructible. It is constructed anew when it comes back, unless it has a reset().
 template <class T>
-class object_pool {
+class object_pool final : pool_memory::user {
 public:
-    object_pool(std::size_t count, pool_filling filling)
-        : objects_(std::allocator<T>().allocate(count)), count_(count) {
+    // Without `memory` the objects are on the heap.
+    object_pool(std::size_t count, pool_memory* memory) : memory_(memory), count_(count) {
+        const std::size_t reserved = std::min(count, pool_memory::reserve_objects);
+        objects_ =
+            memory == nullptr
+                ? std::allocator<T>().allocate(count)
+                : static_cast<T*>(memory->map(*this, count * sizeof(T), reserved * sizeof(T)));
         free_.reserve(count);
-        if (filling == pool_filling::at_once) {
-            for (; made_ < count; ++made_) {
-                free_.push_back(std::construct_at(objects_ + (count - 1 - made_)));
-            }
-        }
     }
-    ~object_pool() {
+    ~object_pool() override {
         std::destroy_n(objects_, made_);
-        std::allocator<T>().deallocate(objects_, count_);
+        memory_ == nullptr ? std::allocator<T>().deallocate(objects_, count_)
+                           : memory_->unmap(*this);
     }
     object_pool(const object_pool&) = delete;
     object_pool& operator=(const object_pool&) = delete;
 
+    // False: so many objects are in use, and more would make the kernel allocate a page.
+    bool has_pages_beyond(std::size_t objects = pool_memory::reserve_objects) const {
+        return memory_ == nullptr || in_use() < objects || memory_->request_all();
+    }
+
     T* take() {
+        has_pages_beyond(pool_memory::reserve_objects / 2); // asks for them in good time
         if (free_.empty() && made_ < count_) {
             return std::construct_at(objects_ + made_++);
         }
@@ -100,12 +105,19 @@ public:
     std::size_t in_use() const { return capacity() - available(); }
 
 private:
+    bool is_idle() const override { return in_use() == 0; }
+    void destroy_objects() override {
+        std::destroy_n(objects_, std::exchange(made_, 0));
+        free_.clear();
+    }
+
     std::size_t capacity() const { return (1 + added_.size()) * count_; }
     bool lies_in(const T* first, const T& object) const {
         return !std::less<>()(&object, first) && std::less<>()(&object, first + count_);
     }
 
-    T* objects_;
+    pool_memory* memory_;
+    T* objects_ = nullptr;
     std::size_t count_;
     std::size_t made_ = 0;
     std::vector<T*> free_;

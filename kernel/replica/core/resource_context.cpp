@@ -11,8 +11,8 @@ resource_context::resource_context(std::string given_name, ports& out, memory_po
                                    const options::resource_options& given,
                                    scrub::runner& scrub_runner)
     : name(std::move(given_name)), world(out), incarnation(out.now() | 1), memory(pools),
-      resource_options(given), application_pool(pools.application_requests_max, pools.filling),
-      peer_pool(pools.peer_requests_max, pools.filling), scrubs(scrub_runner) {}
+      resource_options(given), application_pool(pools.application_requests_max, pools.objects),
+      peer_pool(pools.peer_requests_max, pools.objects), scrubs(scrub_runner) {}
 
 resource_context::~resource_context() = default;
 

@@ -13,6 +13,7 @@
 #include "kernel/replica/api/memory_pools.hpp"
 #include "kernel/replica/api/ports.hpp"
 #include "kernel/replica/api/timers.hpp"
+#include "kernel/replica/containers/object_pool.hpp"
 #include "kernel/replica/core/control_plane.hpp"
 #include "kernel/replica/core/peer/peer.hpp"
 

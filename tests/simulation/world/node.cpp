@@ -71,10 +71,10 @@ void node::start_engine() {
                                               : replica::write_intent_policy{0});
     resource_ = std::make_unique<replica::resource>(
         name(), *this,
-        replica::memory_pools{*peer_pool_, application_requests_max, peer_requests_max,
-                              replica::pool_filling::as_needed, settings_.log_slots_max,
-                              write_intent, settings_.checksum_blocks_min, settings_.commit_pattern,
-                              settings_.remote_log, 4 * application_requests_max},
+        replica::memory_pools{*peer_pool_, application_requests_max, peer_requests_max, nullptr,
+                              settings_.log_slots_max, write_intent, settings_.checksum_blocks_min,
+                              settings_.commit_pattern, settings_.remote_log,
+                              4 * application_requests_max},
         settings_.resource, settings_.read_lease_ms);
     if (net_ == nullptr) {
         resource_->set_node_id(side_);

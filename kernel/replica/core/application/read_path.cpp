@@ -136,7 +136,7 @@ void read_path::disk_attached(volume& target) {
 
 bool read_path::leave_memory_to_disk(app_request& read) {
     io_request& parent = *read.parent;
-    buffer_ref other = context_.memory.peer.allocate(parent.buffer.size());
+    buffer_ref other = context_.memory.peer.allocate_urgently(parent.buffer.size());
     if (!other) {
         return false;
     }

@@ -109,7 +109,8 @@ void write_path::complete(app_request& request, int error) {
         }
         each->transfers.completed(request);
         // Extents and parts come back when the peer has acknowledged the epoch.
-        if (!target.waiting_slot.empty() || context_.application_pool.available() == 0) {
+        if (!target.waiting_slot.empty() || context_.application_pool.available() == 0 ||
+            !context_.application_pool.has_pages_beyond()) {
             each->transfers.hurry();
         }
     }

@@ -157,7 +157,8 @@ bool write_path::cut_part(volume& target, io_request& from) {
     if (context_.application_pool.available() == 0 && context_.has_send_buffer()) {
         context_.application_pool.grow(context_.memory.buffered_requests_max);
     }
-    app_request* part = context_.application_pool.take();
+    app_request* part =
+        context_.application_pool.has_pages_beyond() ? context_.application_pool.take() : nullptr;
     if (part == nullptr) {
         return false;
     }

@@ -63,7 +63,7 @@ void held_log::offer() {
     }
     const std::size_t entries = last_ - forgotten_ + recent_.slots().size();
     const auto size = static_cast<std::uint32_t>((entries * 8 + 511) / 512 * 512);
-    const buffer_ref buffer = there_.own.context.memory.peer.allocate(size);
+    const buffer_ref buffer = there_.own.context.memory.peer.allocate_urgently(size);
     if (!buffer) {
         return;
     }

@@ -15,9 +15,9 @@ link::link(peer& to)
     : peer_(to),
       context_(to.context), output_{packet_queue(context_.memory.application_requests_max +
                                                      context_.memory.peer_requests_max / 2,
-                                                 context_.memory.filling),
+                                                 context_.memory.objects),
                                     packet_queue(context_.memory.peer_requests_max,
-                                                 context_.memory.filling)},
+                                                 context_.memory.objects)},
       input_{wire::packet_stream(wire::socket_kind::data),
              wire::packet_stream(wire::socket_kind::meta)} {}
 
@@ -110,8 +110,8 @@ void link::send_empty(channel which, volume_number volume, wire::command code) {
 }
 
 buffer_ref link::copy_of(const_byte_span bytes) {
-    buffer_ref copy =
-        context_.memory.peer.allocate(static_cast<std::uint32_t>(bytes.empty() ? 1 : bytes.size()));
+    buffer_ref copy = context_.memory.peer.allocate_urgently(
+        static_cast<std::uint32_t>(bytes.empty() ? 1 : bytes.size()));
     if (!copy) {
         peer_.reconnect("no memory for a packet");
         return {};

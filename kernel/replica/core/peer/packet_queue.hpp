@@ -39,7 +39,7 @@ struct outgoing_packet : list_hook<in_output> {
 
 class packet_queue {
 public:
-    packet_queue(std::size_t packets, pool_filling filling) : pool_(packets, filling) {}
+    packet_queue(std::size_t packets, pool_memory* memory) : pool_(packets, memory) {}
 
     // Takes a packet to fill; null when there are too many, since the peer takes nothing any more.
     outgoing_packet* take() { return pool_.take(); }

@@ -20,7 +20,7 @@ constexpr std::uint32_t put_off_writes_max = 1024;
 
 peer_epochs::peer_epochs(peer& of, disk_management& disks)
     : peer_(of), context_(of.context), disks_(disks),
-      pool_(context_.peer_pool.available() + 64, context_.memory.filling),
+      pool_(context_.peer_pool.available() + 64, context_.memory.objects),
       put_off_(context_.clock, [this] { hurry(); }) {}
 
 peer_epoch* peer_epochs::epoch_of(const peer_request& write) {

@@ -30,13 +30,15 @@ void peer_request::reset() {
 peer_requests::peer_requests(peer& of) : peer_(of), context_(of.context) {}
 
 bool peer_requests::can_take() const {
-    return context_.peer_pool.available() > reserved_requests;
+    return context_.peer_pool.available() > reserved_requests &&
+           context_.peer_pool.has_pages_beyond();
 }
 
 bool peer_requests::can_ask() const {
     const std::size_t capacity = context_.peer_pool.available() + context_.peer_pool.in_use();
     const std::size_t shared = capacity - std::min(capacity, reserved_requests);
-    return context_.peer_pool.available() > reserved_requests + shared / 2;
+    return context_.peer_pool.available() > reserved_requests + shared / 2 &&
+           context_.peer_pool.has_pages_beyond(pool_memory::reserve_objects / 2);
 }
 
 peer_request* peer_requests::take(peer_volume& target, peer_request::kind what,
@@ -149,7 +151,9 @@ bool peer_requests::check_range(peer_volume& target, command code, std::uint64_t
 bool peer_requests::find_buffer(peer_request& read) {
     // A third of the buffers stays free for what arrives, which alone makes progress certain.
     buffer_pool& pool = context_.memory.peer;
-    if (pool.free_bytes() >= read.size + pool.capacity_bytes() / 3) {
+    const std::size_t needed = read.size + pool.capacity_bytes() / 3;
+    // A pool that has only its reserve serves large reads one at a time.
+    if (pool.has_free(needed) || pool.used_bytes() == 0) {
         read.buffer = pool.allocate(read.size);
     }
     return static_cast<bool>(read.buffer);

@@ -19,7 +19,7 @@ constexpr instant barrier_put_off_max = milliseconds(10);
 // Every request can be in an epoch of its own, and one more is open.
 transfer_log::transfer_log(peer& to, write_path& writes)
     : peer_(to), context_(to.context), write_path_(writes),
-      pool_(context_.memory.application_requests_max + 2, context_.memory.filling),
+      pool_(context_.memory.application_requests_max + 2, context_.memory.objects),
       put_off_(context_.clock, [this] { hurry(); }) {}
 
 bool transfer_log::may_put_off() const {

@@ -28,7 +28,7 @@ class open_write_list {
 public:
     explicit open_write_list(machinery& resource)
         : resource_(resource),
-          pool_(2 * resource.memory.application_requests_max, resource.memory.filling) {}
+          pool_(2 * resource.memory.application_requests_max, resource.memory.objects) {}
 
     // False: the local disk does not get the sender's writes.
     bool write_arrives(peer_request& write);
