@@ -180,8 +180,8 @@ constexpr std::array disk_rows{
                "Resync data in flight that the controller aims at."),
     tracked(&written_options::c_max_rate,
             number_row(D, "c-max-rate", "102400k", 250, 4194304, 'k', rate,
-                       "Upper limit of the resync controller. While it is unset, ranges that need "
-                       "no transfer do not count.")),
+                       "Upper limit of the resync controller. While it and c-min-rate are unset, "
+                       "only a verify has this limit.")),
     tracked(&written_options::c_min_rate,
             number_row(D, "c-min-rate", "250k", 0, 4194304, 'k', rate,
                        "Application I/O throttles a resync to this speed; 0: no throttling. While "

@@ -29,8 +29,7 @@ void resync_pace::configure(const options::disk_options& disk, std::uint32_t max
     delay_steps_ = disk.c_delay_target_ds;
     fill_target_ = disk.c_fill_target_sectors;
     max_rate_kib_ = disk.c_max_rate_kib;
-    max_rate_is_set_ =
-        disk.written.c_max_rate || max_rate_kib_ != options::disk_options{}.c_max_rate_kib;
+    max_rate_is_set_ = limits_rate(disk);
     resync_rate_kib_ = disk.resync_rate_kib;
     throttle_.configure(disk.c_min_rate_kib);
     window_ = std::max<std::int64_t>(max_buffers / 2, 1) * block;

@@ -37,6 +37,11 @@
 
 namespace lockstep::replica {
 
+// The user has chosen c-max-rate.
+inline bool limits_rate(const options::disk_options& disk) {
+    return disk.written.c_max_rate || disk.c_max_rate_kib != options::disk_options{}.c_max_rate_kib;
+}
+
 class resync_pace {
 public:
     static constexpr std::uint32_t sectors_per_block = 8; // 4 KiB
