@@ -41,7 +41,8 @@ replica_ports::replica_ports(const parts& use, port_hooks& hooks)
              }),
       tls_(use.loop, use.companion,
            [this](const std::string& text) { log(replica::log_level::warning, text); }),
-      marks_(use.claims.directory()), note_(use.note), faults_(use.faults) {}
+      marks_(use.claims.directory()), turns_(use.claims.directory()), note_(use.note),
+      faults_(use.faults) {}
 
 replica_ports::~replica_ports() {
     disconnect();
@@ -104,6 +105,12 @@ void replica_ports::show_minor_busy(std::uint32_t minor, bool busy) {
             "other resources can't be told whether minor " + std::to_string(minor) +
                 " syncs: those with resync-after " + std::to_string(minor) + " will not wait");
     }
+}
+
+bool replica_ports::take_resync_turn(replica::volume_number volume, bool is_long) {
+    return turns_.take(
+        volume, [this, volume] { return physical_disk_of(disks_.data_path(volume)); }, is_long,
+        loop_.now());
 }
 
 void replica_ports::disconnect() {

@@ -13,6 +13,7 @@
 #include "kernel/host/rate_limit.hpp"
 #include "kernel/host/replica_link.hpp"
 #include "kernel/host/resync_marks.hpp"
+#include "kernel/host/resync_turns.hpp"
 #include "kernel/host/run_note.hpp"
 #include "kernel/host/volume_disks.hpp"
 #include "kernel/replica/api/io_request.hpp"
@@ -98,6 +99,8 @@ public:
     void demote_by_force() override { hooks_.demote_by_force(); }
     bool minor_is_busy(std::uint32_t minor) override { return marks_.is_busy(minor); }
     void show_minor_busy(std::uint32_t minor, bool busy) override;
+    bool take_resync_turn(replica::volume_number volume, bool is_long) override;
+    void end_resync_turn(replica::volume_number volume) override { turns_.end(volume); }
     void keep_note(const std::string& text) override { note_.keep(text); }
     std::string kept_note() override { return note_.read(); }
     void run_helper(const replica::helper_call& call) override;
@@ -127,6 +130,7 @@ private:
     tls_loader tls_;
     std::map<replica::peer_id, replica_link> links_;
     resync_marks marks_;
+    resync_turns turns_;
     run_note note_;
     fault_injection faults_;
     rate_limit told_faults_;

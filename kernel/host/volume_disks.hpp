@@ -51,6 +51,9 @@ public:
     // As they are now; for a volume with an open disk.
     result<replica::disk_properties> measure(replica::volume_number volume);
     bool is_open(replica::volume_number volume) const;
+    std::string data_path(replica::volume_number volume) const {
+        return is_open(volume) ? disks_.at(volume).location.data : std::string();
+    }
 
     // From now on the old content of each overwritten block goes to undo_file().
     void start_undo(replica::volume_number volume, std::uint64_t id, std::uint64_t sectors,

@@ -184,6 +184,10 @@ public:
     // syncs, and the same of ours.
     virtual bool minor_is_busy(std::uint32_t minor) = 0;
     virtual void show_minor_busy(std::uint32_t minor, bool busy) = 0;
+    // Only a few resyncs write to one disk of this node at a time; long and short ones count apart.
+    // True: this one may. The turn is lost unless this is called again within a few seconds.
+    virtual bool take_resync_turn(volume_number volume, bool is_long) = 0;
+    virtual void end_resync_turn(volume_number volume) = 0;
 
     // A text that the next engine of this resource finds, however this one ends, unless the machine
     // was started anew. Empty: there is none.

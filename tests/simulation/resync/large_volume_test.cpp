@@ -298,6 +298,32 @@ void a_written_c_max_rate_also_limits_what_is_not_transferred(void**) {
     assert_in_range(before - it.marked_kib(0, 1), 1, 250 << 10);
 }
 
+template <unsigned Disks>
+void a_large_resync_waits_for_its_turn_on_the_disk(void**) {
+    large_volume it(large(Disks));
+    it.nodes[1]->others_resync = true;
+    assert_done(it.invalidate(1));
+    it.run_for(seconds(30));
+    assert_int_equal(it.link(1, 0), state::connection::paused_sync_t);
+    assert_true(it.marked_kib(1, 0) > 900 << 10);
+    it.write_at(0);
+    it.nodes[1]->others_resync = false;
+    assert_true(it.run_until([&] { return it.nodes[1]->has_turn; }, seconds(1)));
+    assert_true(it.run_until([&] { return it.is_in_sync(); }, seconds(60)));
+    it.all_equal();
+    assert_false(it.nodes[1]->has_turn);
+}
+
+void a_resync_with_a_written_rate_needs_no_turn(void**) {
+    mesh_settings given = large(2);
+    assert_true(options::set(given.each.disk, "c-max-rate", "100M").has_value());
+    large_volume it(given);
+    it.nodes[1]->others_resync = true;
+    assert_done(it.invalidate(1));
+    it.run_for(seconds(1));
+    assert_int_equal(it.link(1, 0), state::connection::sync_target);
+}
+
 // KiB of the first sync in four seconds, beside a write every `interval`.
 std::uint64_t resync_kib(instant interval, std::string_view min_rate = {}) {
     mesh_settings given = large(2);
@@ -342,6 +368,9 @@ int main() {
         cmocka_unit_test(a_demotion_leaves_no_mark),
         cmocka_unit_test(a_written_rs_discard_granularity_of_0_copies_zeroes),
         cmocka_unit_test(a_written_c_max_rate_also_limits_what_is_not_transferred),
+        cmocka_unit_test(a_large_resync_waits_for_its_turn_on_the_disk<2>),
+        cmocka_unit_test(a_large_resync_waits_for_its_turn_on_the_disk<3>),
+        cmocka_unit_test(a_resync_with_a_written_rate_needs_no_turn),
         cmocka_unit_test(sequential_writes_and_a_chosen_al_extents_mark_no_region),
         cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<2>),
         cmocka_unit_test(the_resync_after_a_crash_copies_only_what_differs<3>),

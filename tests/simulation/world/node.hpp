@@ -198,6 +198,8 @@ public:
     state::role told_role = state::role::secondary;
     // Minors that sync: of other resources of this machine, and our own.
     std::set<std::uint32_t> busy_elsewhere;
+    bool others_resync = false; // they have all turns on the disk
+    bool has_turn = false;
     std::set<std::uint32_t> shown_busy;
     // Called for each line of the log, if set.
     std::function<void(unsigned side, std::string_view text)> on_log;
@@ -269,6 +271,8 @@ public:
     void demote_by_force() override;
     bool minor_is_busy(std::uint32_t minor) override { return busy_elsewhere.contains(minor); }
     void show_minor_busy(std::uint32_t minor, bool busy) override;
+    bool take_resync_turn(volume_number, bool) override { return has_turn = !others_resync; }
+    void end_resync_turn(volume_number) override { has_turn = false; }
     void keep_note(const std::string& text) override { note_ = text; }
     std::string kept_note() override { return note_; }
     void run_helper(const replica::helper_call& call) override;

@@ -1,5 +1,5 @@
 foreach(test event_loop keeper log helper link_setup link_meeting peer_link link_options disk
-             disk_blocks late_acks link_filters memory_growth
+             disk_blocks late_acks link_filters memory_growth resync_turns
              fault_injection cpu_latency)
   lockstep_test(host_${test}_test SOURCES ${test}_test.cpp DEPENDS kernel/host kernel/base)
 endforeach()

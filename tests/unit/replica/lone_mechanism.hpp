@@ -40,6 +40,8 @@ struct empty_world final : ports, link_ports {
     void drop_cache(volume_number) override {}
     bool minor_is_busy(std::uint32_t) override { return false; }
     void show_minor_busy(std::uint32_t, bool) override {}
+    bool take_resync_turn(replica::volume_number, bool) override { return true; }
+    void end_resync_turn(replica::volume_number) override {}
     void keep_note(const std::string&) override {}
     std::string kept_note() override { return {}; }
     void run_helper(const helper_call&) override {}
