@@ -158,7 +158,8 @@ const std::vector<option>& table() {
          "disk errors on purpose: 1 metadata write, 2 read, 4 resync write, 8 read, 16 data write, "
          "32 read, 256 memory; the sum of those wanted",
          [](settings& to, const std::string& text) {
-             return set_number(to.faults.kinds, text, 0, host::fault_settings::kinds_all);
+             constexpr std::uint32_t all = host::fault_settings::kinds_all;
+             return set_number(to.faults.kinds, text, 0, all) && (to.faults.kinds & ~all) == 0;
          }},
         {"fault-rate", "PERCENT", "of such requests fail (0)",
          [](settings& to, const std::string& text) {

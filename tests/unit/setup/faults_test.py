@@ -1,10 +1,12 @@
 """Disk errors on purpose: what the engine's options ask for is what its clients and logs see."""
 
 import errno
+import random
+import subprocess
 
-from harness.engines import EngineTest, main, until
+from harness.engines import EnginePair, EngineTest, main, until
 
-META_READ, RESYNC_READ, DATA_WRITE, DATA_READ = 2, 8, 16, 32
+META_READ, RESYNC_READ, DATA_WRITE, DATA_READ, MEMORY = 2, 8, 16, 32, 256
 
 
 class Faults(EngineTest):
@@ -57,6 +59,29 @@ class Faults(EngineTest):
         # What an application reads is of another kind.
         self.assertEqual(alpha.nbd().read(0, 4096), (0, bytes(4096)))
         self.assertGreater(beta.counters()["oos"], 0)
+
+    def test_the_reserve_of_memory_is_enough_for_a_resync_and_for_writes_of_any_size(self):
+        alpha, beta = (self.host(name, [f"--enable-faults={MEMORY}"]) for name in ("alpha", "beta"))
+        for host in (alpha, beta):
+            host.create()
+            host.attach(host.new_disk())
+        alpha.setup("primary", alpha.minor(), "--force")
+        data = random.Random(1).randbytes(1 << 20)
+        client = alpha.nbd()
+        for offset in range(0, 15 << 20, 1 << 20):
+            self.assertEqual(client.write(offset, data), 0)
+        for host, peer in ((alpha, beta), (beta, alpha)):
+            host.connect(peer, "--protocol=C")
+        for sizes in ("512-1M", "4k-4k"):
+            subprocess.run(["fio", "--name=x", "--ioengine=nbd", f"--uri=nbd+unix:///?socket={alpha.directory}/run/resources/r0/nbd",
+                            "--rw=randwrite", f"--bsrange={sizes}", "--iodepth=256", "--size=8M", "--verify=crc32c",
+                            "--verify_state_save=0"], check=True, capture_output=True, timeout=200)
+        EnginePair(alpha, beta).in_sync()
+        with open(f"{alpha.directory}/disk0", "rb") as one, open(f"{beta.directory}/disk0", "rb") as other:
+            self.assertTrue(one.read(15 << 20) == other.read(15 << 20))
+        for host in (alpha, beta):
+            with open(f"/proc/{host.pids('lockstep-engine')[0]}/status", encoding="ascii") as file:
+                self.assertLess(int(file.read().split("RssAnon:")[1].split()[0]), 6 << 10)
 
     def test_numbers_out_of_range_are_refused_by_name(self):
         for option in ("--enable-faults=64", "--fault-rate=101", "--fault-devs=x"):
