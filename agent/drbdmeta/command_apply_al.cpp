@@ -10,6 +10,7 @@
 #include "agent/drbdmeta/minor.hpp"
 #include "kernel/format/al_replay.hpp"
 #include "kernel/format/bitmap.hpp"
+#include "kernel/format/peer_bitmaps.hpp"
 
 namespace lockstep::drbdmeta {
 
@@ -55,14 +56,18 @@ void report(const session& with, const format::al_replay& replay) {
 // extent has in the bitmaps of all peers lies together: see peer_bitmaps.hpp.
 result<std::uint64_t> mark(metadata& target, const std::vector<std::uint32_t>& extents) {
     const std::uint64_t bitmap_bytes = target.bitmap_bytes();
-    const std::uint64_t extent_bits = format::bits_per_al_extent * target.block.bitmaps;
-    const std::uint64_t extent_bitmap_bytes = extent_bits / 8;
+    const std::uint32_t peers = target.block.bitmaps;
+    const std::uint64_t extent_bits = format::bits_per_al_extent / target.block.blocks_per_bit();
+    // In a coarse bitmap several extents share one row of words.
+    const std::uint64_t extent_bitmap_bytes = std::max<std::uint64_t>(extent_bits, 32) * peers / 8;
+    const auto first_byte = [&](std::uint64_t extent) {
+        return extent * extent_bits / 32 * format::peer_word_bytes * peers;
+    };
     aligned_buffer buffer(bitmap_window_bytes);
     std::uint64_t newly = 0;
     auto next = extents.begin();
-    while (next != extents.end() && *next * extent_bitmap_bytes < bitmap_bytes) {
-        const std::uint64_t from =
-            *next * extent_bitmap_bytes / format::block_bytes * format::block_bytes;
+    while (next != extents.end() && first_byte(*next) < bitmap_bytes) {
+        const std::uint64_t from = first_byte(*next) / format::block_bytes * format::block_bytes;
         const auto window = buffer.first(std::min(bitmap_window_bytes, bitmap_bytes - from));
         const std::uint64_t at = target.at().bitmap + from;
         if (auto read = target.device().read(at, window, "apply_al"); !read) {
@@ -72,8 +77,14 @@ result<std::uint64_t> mark(metadata& target, const std::vector<std::uint32_t>& e
         // may be cut short.
         const bool last = from + window.size() == bitmap_bytes;
         while (next != extents.end() &&
-               (last || (*next + std::uint64_t{1}) * extent_bitmap_bytes <= from + window.size())) {
-            newly += format::set_bits(window, from * 8, *next * extent_bits, extent_bits);
+               (last || first_byte(*next) + extent_bitmap_bytes <= from + window.size())) {
+            for (std::uint64_t bit = 0; bit < extent_bits; bit += 32) {
+                for (std::uint32_t index = 0; index < peers; ++index) {
+                    newly += format::set_bits(
+                        window, from * 8, format::area_bit(*next * extent_bits + bit, peers, index),
+                        std::min<std::uint64_t>(extent_bits, 32));
+                }
+            }
             ++next;
         }
         if (auto written = target.device().write(at, window, "apply_al"); !written) {
@@ -94,7 +105,7 @@ result<> mark_and_report(const session& with, metadata& target,
         return tl::unexpected(newly.error());
     }
     with.out.remark(fmt::format("Marked additional {} as out-of-sync based on AL.\n",
-                                pretty_size(*newly * format::block_bytes / 1024)));
+                                pretty_size(*newly * target.block.bytes_per_bit / 1024)));
     return {};
 }
 

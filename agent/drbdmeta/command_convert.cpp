@@ -203,6 +203,12 @@ void take_common(format::superblock& into, const format::superblock& from) {
 }
 
 result<> to_v08(metadata& target) {
+    if (target.block.blocks_per_bit() != 1) {
+        return stop(20,
+                    fmt::format("A bit of the bitmap of {} covers {} bytes, and v08 has no room "
+                                "for one of 4096. Keep v09.\n",
+                                target.device().name(), target.block.bytes_per_bit));
+    }
     const auto chosen = choose_partner(target);
     if (!chosen) {
         return tl::unexpected(chosen.error());

@@ -243,7 +243,9 @@ outcome restore_md(const session& with) {
     with.out.remark("reinitializing\n");
     metadata& target = *opened;
     const auto& head = check.seen();
-    auto ready = target.renew(with.call.version, chosen_striping(with, head), head.bitmaps)
+    auto ready = target
+                     .renew(with.call.version, chosen_striping(with, head), head.bitmaps,
+                            head.blocks_per_bit())
                      .and_then([&target] { return check_for_existing_data(target); });
     if (!ready) {
         return tl::unexpected(ready.error());

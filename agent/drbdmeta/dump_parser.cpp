@@ -243,11 +243,15 @@ private:
         head.la_size_sectors = expect_number();
         expect_keyword("bm-byte-per-bit");
         const std::uint64_t bytes_per_bit = expect_number();
-        if (!failure_ && bytes_per_bit != format::block_bytes) {
-            refuse(fmt::format("Invalid value for bm-byte-per-bit in line {}: {}, only 4096 is "
+        const bool is_v09 = version_ == md_version::v09;
+        if (!failure_ && (is_v09 ? !format::is_bitmap_granularity(bytes_per_bit)
+                                 : bytes_per_bit != format::block_bytes)) {
+            refuse(fmt::format("Invalid value for bm-byte-per-bit in line {}: {}, only {} is "
                                "supported\n",
-                               lexer_.line(), bytes_per_bit));
+                               lexer_.line(), bytes_per_bit,
+                               is_v09 ? "a power of two from 4096 to 1048576" : "4096"));
         }
+        head.bytes_per_bit = static_cast<std::uint32_t>(bytes_per_bit);
         expect_keyword("device-uuid");
         head.device_uuid = expect_hex64();
         expect_keyword("la-peer-max-bio-size");

@@ -47,7 +47,8 @@ bool plausible_internal(const format::superblock_v09& value, const char* version
         return false;
     }
     const auto bitmap = static_cast<std::int64_t>(
-        format::bitmap_bytes_on_disk(device_bytes / format::sector_bytes, value.bitmaps) /
+        format::bitmap_bytes_on_disk(device_bytes / format::sector_bytes, value.bitmaps,
+                                     value.blocks_per_bit()) /
         format::sector_bytes);
     const std::int64_t size = bitmap + format::block_sectors + al_sectors(value);
     if (value.bm_offset_sectors != format::block_sectors - size) {
@@ -99,7 +100,8 @@ bool plausible(const format::superblock_v09& value, md_version version, format::
         out.remark(fmt::format("{} {}\n", name, peers.error().what));
         return false;
     }
-    if (value.bytes_per_bit != format::block_bytes) {
+    if (version == md_version::v09 ? !format::is_bitmap_granularity(value.bytes_per_bit)
+                                   : value.bytes_per_bit != format::block_bytes) {
         out.remark(fmt::format("{} bm_bytes_per_bit: expected {}, found {}\n", name,
                                format::block_bytes, value.bytes_per_bit));
         return false;
@@ -301,11 +303,13 @@ std::uint64_t metadata::max_usable_sectors() const {
     const std::uint64_t bitmap_sectors =
         block.md_size_sectors - static_cast<std::uint32_t>(block.bm_offset_sectors);
     // Whole words of 64 bits, as the original counts.
-    return format::covered_sectors(bitmap_sectors * format::sector_bytes, block.bitmaps);
+    return format::covered_sectors(bitmap_sectors * format::sector_bytes, block.bitmaps,
+                                   block.blocks_per_bit());
 }
 
 std::uint64_t metadata::bitmap_bytes() const {
-    return format::bitmap_bytes_on_disk(block.la_size_sectors, block.bitmaps);
+    return format::bitmap_bytes_on_disk(block.la_size_sectors, block.bitmaps,
+                                        block.blocks_per_bit());
 }
 
 bool metadata::al_clean() const {
@@ -350,8 +354,10 @@ void metadata::allow_area() {
     device_.allow_writes(from, from + std::uint64_t{block.md_size_sectors} * format::sector_bytes);
 }
 
-result<> metadata::renew(md_version version, format::al_striping striping, std::uint32_t bitmaps) {
-    const auto layout = format::lay_out(call_->where, device_.size(), 0, striping, bitmaps);
+result<> metadata::renew(md_version version, format::al_striping striping, std::uint32_t bitmaps,
+                         std::uint32_t blocks_per_bit) {
+    const auto layout =
+        format::lay_out(call_->where, device_.size(), 0, striping, bitmaps, blocks_per_bit);
     if (!layout) {
         return stop(10, fmt::format("{}: {}\n", device_.name(), layout.error().text()));
     }
@@ -366,8 +372,8 @@ result<> metadata::renew(md_version version, format::al_striping striping, std::
 }
 
 result<> metadata::relocate() {
-    const auto layout =
-        format::lay_out(call_->where, device_.size(), 0, block.striping(), block.bitmaps);
+    const auto layout = format::lay_out(call_->where, device_.size(), 0, block.striping(),
+                                        block.bitmaps, block.blocks_per_bit());
     if (!layout) {
         return stop(10, fmt::format("{}: {}\n", device_.name(), layout.error().text()));
     }

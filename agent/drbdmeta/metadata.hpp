@@ -79,7 +79,8 @@ public:
 
     // Starts over with new metadata of that version and striping, with so many bitmaps; nothing is
     // written. Errors: exit 10 if it does not fit.
-    result<> renew(md_version version, format::al_striping striping, std::uint32_t bitmaps = 1);
+    result<> renew(md_version version, format::al_striping striping, std::uint32_t bitmaps = 1,
+                   std::uint32_t blocks_per_bit = 1);
     // Recomputes the layout for this device, keeping everything else.
     result<> relocate();
 

@@ -73,10 +73,11 @@ result<std::uint64_t> bitmap_sectors(const superblock& value, placement where) {
            block_sectors;
 }
 
-result<> check_fields(const superblock& value, placement where) {
-    if (value.bytes_per_bit != block_bytes) {
-        return fail(fmt::format("one bitmap bit covers {} bytes, only 4096 is supported",
-                                value.bytes_per_bit),
+result<> check_fields(const superblock& value, placement where, bool is_v09) {
+    if (is_v09 ? !is_bitmap_granularity(value.bytes_per_bit) : value.bytes_per_bit != block_bytes) {
+        return fail(fmt::format("one bitmap bit covers {} bytes, only {} is supported",
+                                value.bytes_per_bit,
+                                is_v09 ? "a power of two from 4 KiB to 1 MiB" : "4096"),
                     "superblock", recreate, attach_error::md_invalid);
     }
     if (where.kind == placement_kind::indexed &&
@@ -91,6 +92,7 @@ geometry described(const superblock& value, placement where, std::uint32_t peers
     geometry layout;
     layout.where = where;
     layout.peers = peers;
+    layout.blocks_per_bit = value.blocks_per_bit();
     layout.striping = value.striping();
     layout.superblock_offset = at;
     layout.activity_log_bytes = layout.striping.total_blocks() * block_bytes;
@@ -127,12 +129,13 @@ result<> check_devices(const geometry& layout, std::uint64_t md_device_bytes) {
 
 // Whatever the version: where the areas lie, and whether there is room for them.
 result<geometry> check_areas(const superblock& value, placement where, std::uint32_t peers,
-                             std::uint64_t md_device_bytes, std::uint64_t data_device_bytes) {
+                             std::uint64_t md_device_bytes, std::uint64_t data_device_bytes,
+                             bool is_v09) {
     const auto at = superblock_offset(where, md_device_bytes);
     if (!at) {
         return tl::unexpected(at.error());
     }
-    if (auto good = check_fields(value, where); !good) {
+    if (auto good = check_fields(value, where, is_v09); !good) {
         return tl::unexpected(good.error());
     }
     const auto room = bitmap_sectors(value, where);
@@ -143,15 +146,16 @@ result<geometry> check_areas(const superblock& value, placement where, std::uint
     if (auto good = check_devices(layout, md_device_bytes); !good) {
         return tl::unexpected(good.error());
     }
-    std::uint64_t usable =
-        std::min(covered_sectors(layout.bitmap_bytes_max, peers), device_sectors_max);
+    std::uint64_t usable = std::min(
+        covered_sectors(layout.bitmap_bytes_max, peers, layout.blocks_per_bit), device_sectors_max);
     if (where.kind == placement_kind::internal) {
         usable = std::min(usable, layout.bitmap_offset / sector_bytes);
     } else if (data_device_bytes != 0) {
         usable = std::min(usable, data_device_bytes / sector_bytes);
     }
     layout.data_sectors_max = usable;
-    const std::uint64_t needed = bitmap_bytes_on_disk(value.la_size_sectors, peers);
+    const std::uint64_t needed =
+        bitmap_bytes_on_disk(value.la_size_sectors, peers, layout.blocks_per_bit);
     if (needed > layout.bitmap_bytes_max) {
         return nonsense(fmt::format("the bitmap has room for {} bytes, a device of {} sectors "
                                     "needs {}",
@@ -191,7 +195,7 @@ result<> check_peers(const superblock_v09& value) {
 result<geometry> check_layout(const superblock& value, placement where,
                               std::uint64_t md_device_bytes, std::uint64_t data_device_bytes) {
     return check_magic(value).and_then(
-        [&] { return check_areas(value, where, 1, md_device_bytes, data_device_bytes); });
+        [&] { return check_areas(value, where, 1, md_device_bytes, data_device_bytes, false); });
 }
 
 result<geometry> check_layout(const superblock_v09& value, placement where,
@@ -201,20 +205,21 @@ result<geometry> check_layout(const superblock_v09& value, placement where,
                     "superblock", "check the device and the index", attach_error::md_invalid);
     }
     return check_peers(value).and_then([&] {
-        return check_areas(value, where, value.bitmaps, md_device_bytes, data_device_bytes);
+        return check_areas(value, where, value.bitmaps, md_device_bytes, data_device_bytes, true);
     });
 }
 
 result<geometry> check_attach(const superblock& value, placement where,
                               std::uint64_t md_device_bytes, std::uint64_t data_device_bytes,
-                              std::uint32_t bitmaps) {
+                              std::uint32_t bitmaps, bool is_v09) {
     if (value.magic == magic_v84_unclean ||
         (value.magic == magic_v08 && !value.has(md_flag::al_clean))) {
         return fail("found unclean metadata: the activity log was not applied", "superblock",
                     "run apply-al first (drbdadm attach and up do)", attach_error::md_unclean);
     }
-    auto layout = check_magic(value).and_then(
-        [&] { return check_areas(value, where, bitmaps, md_device_bytes, data_device_bytes); });
+    auto layout = check_magic(value).and_then([&] {
+        return check_areas(value, where, bitmaps, md_device_bytes, data_device_bytes, is_v09);
+    });
     if (!layout) {
         return layout;
     }

@@ -36,9 +36,11 @@ constexpr std::uint64_t bitmap_words(std::uint64_t device_sectors) {
 }
 
 // Bytes on disk of the bitmaps of that many peers together: whole 4 KiB blocks.
-constexpr std::uint64_t bitmap_bytes_on_disk(std::uint64_t device_sectors,
-                                             std::uint32_t peers = 1) {
-    const std::uint64_t bytes = bitmap_words(device_sectors) * 8 * peers;
+constexpr std::uint64_t bitmap_bytes_on_disk(std::uint64_t device_sectors, std::uint32_t peers = 1,
+                                             std::uint32_t blocks_per_bit = 1) {
+    const std::uint64_t words =
+        (bitmap_words(device_sectors) + blocks_per_bit - 1) / blocks_per_bit;
+    const std::uint64_t bytes = words * 8 * peers;
     return (bytes + block_bytes - 1) / block_bytes * block_bytes;
 }
 

@@ -32,14 +32,14 @@ void check_invariant(const geometry& layout, std::uint64_t md_device_bytes) {
                        layout.bitmap_offset);
         LOCKSTEP_CHECK(layout.bitmap_offset + layout.bitmap_bytes_max <= md_device_bytes);
     }
-    LOCKSTEP_CHECK(bitmap_bytes_on_disk(layout.data_sectors_max, layout.peers) <=
-                   layout.bitmap_bytes_max);
+    LOCKSTEP_CHECK(bitmap_bytes_on_disk(layout.data_sectors_max, layout.peers,
+                                        layout.blocks_per_bit) <= layout.bitmap_bytes_max);
 }
 
 result<geometry> lay_out_internal(geometry layout, std::uint64_t device_bytes) {
     const std::uint64_t al_sectors = layout.striping.total_blocks() * block_sectors;
     const std::uint64_t bitmap_bytes =
-        bitmap_bytes_on_disk(device_bytes / sector_bytes, layout.peers);
+        bitmap_bytes_on_disk(device_bytes / sector_bytes, layout.peers, layout.blocks_per_bit);
     const std::uint64_t before = bitmap_bytes + layout.activity_log_bytes;
     if (before > layout.superblock_offset) {
         return fail(fmt::format("a device of {} bytes is too small for its own metadata: {} bytes "
@@ -82,7 +82,8 @@ result<geometry> lay_out_external(geometry layout, std::uint64_t md_device_bytes
     layout.bm_offset_sectors = static_cast<std::int32_t>(bitmap_from);
     layout.md_size_sectors = static_cast<std::uint32_t>(size);
     layout.bitmap_bytes_max = align_down((size - bitmap_from) * sector_bytes);
-    layout.data_sectors_max = covered_sectors(layout.bitmap_bytes_max, layout.peers);
+    layout.data_sectors_max =
+        covered_sectors(layout.bitmap_bytes_max, layout.peers, layout.blocks_per_bit);
     if (layout.data_sectors_max > device_sectors_max) {
         layout.data_sectors_max = device_sectors_max;
     }
@@ -128,8 +129,8 @@ result<> check_striping(al_striping striping) {
 }
 
 result<geometry> lay_out(placement where, std::uint64_t md_device_bytes,
-                         std::uint64_t data_device_bytes, al_striping striping,
-                         std::uint32_t peers) {
+                         std::uint64_t data_device_bytes, al_striping striping, std::uint32_t peers,
+                         std::uint32_t blocks_per_bit) {
     LOCKSTEP_CHECK(peers >= 1 && peers <= peers_max);
     const auto striping_ok = check_striping(striping);
     if (!striping_ok) {
@@ -152,6 +153,7 @@ result<geometry> lay_out(placement where, std::uint64_t md_device_bytes,
     layout.where = where;
     layout.striping = striping;
     layout.peers = peers;
+    layout.blocks_per_bit = blocks_per_bit;
     layout.superblock_offset = *offset;
     layout.activity_log_bytes = striping.total_blocks() * block_bytes;
     auto complete = where.kind == placement_kind::internal

@@ -21,6 +21,7 @@
 // drbd_main.c (check_offsets_and_sizes); drbd-utils 9.22 drbdmeta (re_initialize_md_offsets).
 #pragma once
 
+#include <bit>
 #include <cstdint>
 
 #include "kernel/base/error.hpp"
@@ -45,6 +46,11 @@ static_assert(std::uint64_t{al_extent_sectors} * sector_bytes == 4U << 20U);
 static_assert(std::uint64_t{resync_extent_sectors} * sector_bytes == 16U << 20U);
 static_assert(resync_extent_sectors / block_sectors == sector_bytes * 8);
 static_assert(std::uint64_t{indexed_slot_sectors} * sector_bytes == 128U << 20U);
+
+// A bit of v09's bitmap may cover more than one block: up to 1 MiB, since DRBD 9.3.
+constexpr bool is_bitmap_granularity(std::uint64_t bytes) {
+    return std::has_single_bit(bytes) && bytes >= block_bytes && bytes <= 1U << 20U;
+}
 
 enum class placement_kind : std::uint8_t { internal, flex_external, indexed };
 
@@ -74,6 +80,7 @@ struct geometry {
     placement where;
     al_striping striping;
     std::uint32_t peers = 1; // bitmaps in the area; v08 has one
+    std::uint32_t blocks_per_bit = 1;
     std::uint64_t superblock_offset = 0;
     std::uint64_t activity_log_offset = 0;
     std::uint64_t activity_log_bytes = 0;
@@ -118,12 +125,13 @@ result<> check_striping(al_striping striping);
 // bitmap of a device that large has no room, 116 index or striping not possible with this kind.
 result<geometry> lay_out(placement where, std::uint64_t md_device_bytes,
                          std::uint64_t data_device_bytes, al_striping striping = {},
-                         std::uint32_t peers = 1);
+                         std::uint32_t peers = 1, std::uint32_t blocks_per_bit = 1);
 
 // How many sectors of data that much bitmap covers for so many peers: whole words of 64 bits for
 // each.
-constexpr std::uint64_t covered_sectors(std::uint64_t bitmap_bytes, std::uint32_t peers) {
-    return bitmap_bytes / 8 / peers * 64 * block_sectors;
+constexpr std::uint64_t covered_sectors(std::uint64_t bitmap_bytes, std::uint32_t peers,
+                                        std::uint32_t blocks_per_bit = 1) {
+    return bitmap_bytes / 8 / peers * 64 * block_sectors * blocks_per_bit;
 }
 
 } // namespace lockstep::format

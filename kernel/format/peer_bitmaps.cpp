@@ -26,6 +26,37 @@ std::uint32_t full_word(std::size_t at, std::uint64_t bits) {
 
 } // namespace
 
+void coarsen_bitmaps(const_byte_span fine, std::uint32_t peers, byte_span coarse) {
+    const std::size_t ratio = fine.size() / coarse.size();
+    std::ranges::fill(coarse, std::byte{0});
+    for (std::size_t at = 0; at < fine.size() / peer_word_bytes; ++at) {
+        auto word = load_little<std::uint32_t>(fine.data() + at * peer_word_bytes);
+        for (std::size_t bit = 0; word != 0; bit += ratio) {
+            if ((word & full_word(0, ratio)) != 0) {
+                const std::uint64_t to = area_bit((at / peers * 32 + bit) / ratio, peers,
+                                                  static_cast<std::uint32_t>(at % peers));
+                coarse[to / 8] |= std::byte{1} << (to % 8);
+            }
+            word = ratio < 32 ? word >> ratio : 0;
+        }
+    }
+}
+
+void refine_bitmaps(const_byte_span coarse, std::uint32_t peers, byte_span fine) {
+    const std::size_t ratio = fine.size() / coarse.size();
+    for (std::size_t at = 0; at < fine.size() / peer_word_bytes; ++at) {
+        std::uint32_t word = 0;
+        for (std::size_t bit = 0; bit < 32; bit += ratio) {
+            const std::uint64_t from = area_bit((at / peers * 32 + bit) / ratio, peers,
+                                                static_cast<std::uint32_t>(at % peers));
+            if ((coarse[from / 8] >> (from % 8) & std::byte{1}) != std::byte{0}) {
+                word |= full_word(0, ratio) << bit;
+            }
+        }
+        store_little(fine.data() + at * peer_word_bytes, word);
+    }
+}
+
 void take_peer_bitmap(const_byte_span area, std::uint32_t peers, std::uint32_t index,
                       byte_span into) {
     check_sizes(into.size(), area.size(), peers, index);

@@ -36,6 +36,17 @@ void add_peer_bitmap(const_byte_span area, std::uint32_t peers, std::uint32_t in
 void put_peer_bitmap(const_byte_span from, std::uint32_t peers, std::uint32_t index,
                      byte_span area);
 
+// Between a piece of an area with a bit for each block, and the same of one whose bits cover more.
+// Both have whole rows, and the ratio of their sizes is the number of blocks for a coarse bit. Such
+// a bit is set if any of its blocks is marked.
+void coarsen_bitmaps(const_byte_span fine, std::uint32_t peers, byte_span coarse);
+void refine_bitmaps(const_byte_span coarse, std::uint32_t peers, byte_span fine);
+
+// The position in the area of a bit of one bitmap.
+constexpr std::uint64_t area_bit(std::uint64_t bit, std::uint32_t peers, std::uint32_t index) {
+    return (bit / 32 * peers + index) * 32 + bit % 32;
+}
+
 // For a disk with one peer. Nobody counts what other nodes lack, so they lack all: their bitmaps
 // are full. Both work in place, on a piece of whole rows whose first `bits` stand for data.
 //

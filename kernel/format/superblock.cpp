@@ -66,7 +66,7 @@ superblock new_superblock(const geometry& layout) {
     // What drbdmeta writes; the engine stores its configured number at attach.
     value.al_nr_extents = 257;
     value.bm_offset_sectors = layout.bm_offset_sectors;
-    value.bytes_per_bit = block_bytes;
+    value.bytes_per_bit = block_bytes * layout.blocks_per_bit;
     value.al_stripes = layout.striping.count;
     value.al_stripe_size_blocks = layout.striping.blocks;
     return value;

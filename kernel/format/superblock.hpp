@@ -78,6 +78,7 @@ struct superblock {
     std::uint64_t unbroken_sync = 0;
 
     bool has(std::uint32_t flag) const { return (flags & flag) != 0; }
+    std::uint32_t blocks_per_bit() const { return bytes_per_bit / block_bytes; }
     al_striping striping() const {
         return al_stripes == 0 && al_stripe_size_blocks == 0
                    ? al_striping{}
@@ -106,7 +107,7 @@ superblock new_superblock(const geometry& layout);
 // describes, with so many bitmaps as pair_superblock has found. Pure: reads nothing.
 result<geometry> check_attach(const superblock& value, placement where,
                               std::uint64_t md_device_bytes, std::uint64_t data_device_bytes,
-                              std::uint32_t bitmaps = 1);
+                              std::uint32_t bitmaps = 1, bool is_v09 = false);
 
 // The same without the questions of cleanliness: for tools, and for replaying the log before
 // attach.

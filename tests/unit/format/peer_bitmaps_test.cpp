@@ -3,6 +3,7 @@
 #include <rapidcheck.h>
 #include <vector>
 
+#include "kernel/format/bitmap.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -25,6 +26,28 @@ void words_of_32_bits_take_turns(void**) {
     assert_true(own == bytes_of({1, 2, 3, 4, 5, 6, 7, 8}));
     take_peer_bitmap(area, 2, 1, own);
     assert_true(own == bytes_of({11, 12, 13, 14, 15, 16, 17, 18}));
+}
+
+void a_coarse_bit_stands_for_all_its_blocks_in_one_bitmap(void**) {
+    for (std::size_t ratio = 2; ratio <= 256; ratio *= 2) {
+        constexpr std::uint32_t peers = 3;
+        constexpr std::uint64_t block = 20'001;
+        std::vector<std::byte> fine(std::size_t{4096} * peers);
+        std::vector<std::byte> coarse(fine.size() / ratio);
+        std::vector<std::byte> expected(coarse.size());
+        set_bits(fine, 0, area_bit(block, peers, 1), 1);
+        set_bits(expected, 0, area_bit(block / ratio, peers, 1), 1);
+        coarsen_bitmaps(fine, peers, coarse);
+        assert_true(coarse == expected);
+
+        std::vector<std::byte> own(4096);
+        expected.assign(4096, std::byte{0});
+        set_bits(expected, 0, block / ratio * ratio, ratio);
+        refine_bitmaps(coarse, peers, fine);
+        take_peer_bitmap(fine, peers, 1, own);
+        assert_true(own == expected);
+        assert_int_equal(count_bits(fine), ratio);
+    }
 }
 
 void the_last_row_may_lack_words(void**) {
@@ -73,6 +96,7 @@ void what_is_put_is_taken_back_and_the_others_stay(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(words_of_32_bits_take_turns),
+        cmocka_unit_test(a_coarse_bit_stands_for_all_its_blocks_in_one_bitmap),
         cmocka_unit_test(the_last_row_may_lack_words),
         cmocka_unit_test(several_become_one_with_the_bits_of_each),
         cmocka_unit_test(what_is_put_is_taken_back_and_the_others_stay),

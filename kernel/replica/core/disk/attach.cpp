@@ -3,7 +3,6 @@
 
 #include <fmt/format.h>
 
-#include "kernel/format/bitmap.hpp"
 #include "kernel/replica/core/application/read_path.hpp"
 #include "kernel/replica/core/disk/attach_job.hpp"
 #include "kernel/replica/core/disk/logical_block.hpp"
@@ -172,9 +171,9 @@ bool disk_management::prepare(volume& target) {
         return false;
     }
     own.loaded(*found);
-    const auto layout = format::check_attach(own.super, placement_of(own.properties),
-                                             own.properties.metadata_sectors * 512,
-                                             own.properties.data_sectors * 512, found->bitmaps());
+    const auto layout = format::check_attach(
+        own.super, placement_of(own.properties), own.properties.metadata_sectors * 512,
+        own.properties.data_sectors * 512, found->bitmaps(), found->is_v09());
     if (!layout) {
         fail_attach(target, layout.error());
         return false;
@@ -220,8 +219,7 @@ bool disk_management::prepare(volume& target) {
 void disk_management::read_bitmap(volume& target) {
     local_disk& own = *target.disk;
     attach_job& job = *target.attaching;
-    const std::uint64_t total =
-        format::bitmap_bytes_on_disk(own.bits.device_sectors(), own.layout.peers);
+    const std::uint64_t total = own.stored_bitmap_bytes();
     if (job.bitmap_read >= total || job.judged.set_all_bits) {
         bitmap_loaded(target);
         return;
@@ -230,8 +228,7 @@ void disk_management::read_bitmap(volume& target) {
         attach_job::chunk_bytes - attach_job::chunk_bytes % own.stored_page_bytes();
     if (job.bitmap_read == 0) {
         // The last page is loaded whole, although the disk may have only a part of it.
-        job.buffer =
-            allocate_io_memory(std::min(whole_pages, own.bits.pages() * own.stored_page_bytes()));
+        job.buffer = allocate_io_memory(std::min(whole_pages, total + own.stored_page_bytes()));
     }
     read_metadata<&disk_management::bitmap_chunk_read>(
         target, own.layout.bitmap_offset + job.bitmap_read,
@@ -246,7 +243,8 @@ void disk_management::bitmap_chunk_read(volume& target, int error) {
         return;
     }
     for (std::uint64_t at = 0; at < job.request.size; at += own.stored_page_bytes()) {
-        own.load_page((job.bitmap_read + at) / own.stored_page_bytes(), job.buffer.get() + at);
+        own.load_stored_page((job.bitmap_read + at) / own.stored_page_bytes(),
+                             job.buffer.get() + at);
     }
     job.bitmap_read += job.request.size;
     read_bitmap(target);

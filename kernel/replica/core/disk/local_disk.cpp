@@ -441,9 +441,8 @@ void local_disk::superblock_written(int error) {
 
 void local_disk::submit_page(disk_request& request, std::uint64_t page, std::byte* copy,
                              on_done finished) {
-    const std::uint64_t first = page * stored_page_bytes();
-    const std::uint64_t end =
-        format::bitmap_bytes_on_disk(bits.device_sectors(), on_disk_.bitmaps());
+    const std::uint64_t first = page / layout.blocks_per_bit * stored_page_bytes();
+    const std::uint64_t end = stored_bitmap_bytes();
     ++bitmap_writes;
     write_metadata(request, layout.bitmap_offset + first,
                    {copy, std::min<std::uint64_t>(stored_page_bytes(), end - first)}, finished);
@@ -461,7 +460,12 @@ void local_disk::store_bitmap(on_stored done) {
 }
 
 bool local_disk::cleared_since_flush(std::uint64_t page) const {
-    return owner_.options.md_flushes && bits.page_cleared_at(page) > flushed_clears_;
+    for (auto [each, end] = pages_stored_with(page); each < end; ++each) {
+        if (bits.page_cleared_at(each) > flushed_clears_) {
+            return owner_.options.md_flushes;
+        }
+    }
+    return false;
 }
 
 void local_disk::data_flushed(std::uint64_t clears) {

@@ -115,10 +115,12 @@ public:
     bool was_written = false; // the data, since checkpoints last looked
 
     // --- bitmap ---
-    // What a page takes on disk, where it lies between those of other nodes (peer_bitmaps.hpp).
+    // A stored page has 4 KiB of each node's bitmap (peer_bitmaps.hpp). It stands for one page in
+    // memory, or for layout.blocks_per_bit of them, which are then always written together.
     std::size_t stored_page_bytes() const { return bitmap::page_size * on_disk_.bitmaps(); }
-    // Takes so many bytes as they were read, and spoils them.
-    void load_page(std::uint64_t page, std::byte* stored);
+    std::uint64_t stored_bitmap_bytes() const;
+    // Takes a stored page as it was read, and spoils it.
+    void load_stored_page(std::uint64_t index, std::byte* stored);
     // Of a peer for which none is kept: one without any bits.
     bitmap& bits_for(peer_id id) {
         return keeps_bitmap(id) ? *kept_[static_cast<std::size_t>(id)].bits : no_bits_;
@@ -230,7 +232,12 @@ private:
     bool cleared_since_flush(std::uint64_t page) const;
     void data_flushed(std::uint64_t clears);
     std::uint64_t bits_from(std::uint64_t page) const;
-    // Copies the page of all bitmaps as it lies on disk.
+    // The first page in memory that is stored together with this one, and the one after the last.
+    std::pair<std::uint64_t, std::uint64_t> pages_stored_with(std::uint64_t page) const;
+    // These two have a bit for each block, of all bitmaps.
+    void load_page(std::uint64_t page, std::byte* stored);
+    void copy_page_for_write(std::uint64_t page, std::byte* into);
+    // Copies the stored page that contains this one.
     void begin_page_write(std::uint64_t page, std::byte* into);
     void end_page_write(std::uint64_t page, bool stored);
     void submit_page(disk_request& request, std::uint64_t page, std::byte* copy,

@@ -101,7 +101,7 @@ void local_disk::load_page(std::uint64_t page, std::byte* stored) {
     }
 }
 
-void local_disk::begin_page_write(std::uint64_t page, std::byte* into) {
+void local_disk::copy_page_for_write(std::uint64_t page, std::byte* into) {
     const byte_span piece(into, stored_page_bytes());
     bits.begin_page_write(page, piece.first(bitmap::page_size));
     const bool has_intent = intent_.page_write_begins(page);
@@ -117,9 +117,50 @@ void local_disk::begin_page_write(std::uint64_t page, std::byte* into) {
     }
 }
 
+std::uint64_t local_disk::stored_bitmap_bytes() const {
+    return format::bitmap_bytes_on_disk(bits.device_sectors(), on_disk_.bitmaps(),
+                                        layout.blocks_per_bit);
+}
+
+std::pair<std::uint64_t, std::uint64_t> local_disk::pages_stored_with(std::uint64_t page) const {
+    const std::uint64_t first = page - page % layout.blocks_per_bit;
+    return {first, std::min(first + layout.blocks_per_bit, bits.pages())};
+}
+
+void local_disk::load_stored_page(std::uint64_t index, std::byte* stored) {
+    if (layout.blocks_per_bit == 1) {
+        load_page(index, stored);
+        return;
+    }
+    const std::size_t share = stored_page_bytes() / layout.blocks_per_bit;
+    std::vector<std::byte> fine(stored_page_bytes());
+    const auto [first, end] = pages_stored_with(index * layout.blocks_per_bit);
+    for (std::uint64_t page = first; page < end; ++page) {
+        format::refine_bitmaps({stored + (page - first) * share, share}, on_disk_.bitmaps(), fine);
+        load_page(page, fine.data());
+    }
+}
+
+void local_disk::begin_page_write(std::uint64_t page, std::byte* into) {
+    if (layout.blocks_per_bit == 1) {
+        copy_page_for_write(page, into);
+        return;
+    }
+    const std::size_t share = stored_page_bytes() / layout.blocks_per_bit;
+    std::vector<std::byte> fine(stored_page_bytes());
+    std::fill_n(into, stored_page_bytes(), std::byte{0});
+    const auto [first, end] = pages_stored_with(page);
+    for (std::uint64_t each = first; each < end; ++each) {
+        copy_page_for_write(each, fine.data());
+        format::coarsen_bitmaps(fine, on_disk_.bitmaps(), {into + (each - first) * share, share});
+    }
+}
+
 void local_disk::end_page_write(std::uint64_t page, bool stored) {
-    bits.end_page_write(page, stored);
-    intent_.page_write_ended(page, stored);
+    for (auto [each, end] = pages_stored_with(page); each < end; ++each) {
+        bits.end_page_write(each, stored);
+        intent_.page_write_ended(each, stored);
+    }
 }
 
 } // namespace lockstep::replica

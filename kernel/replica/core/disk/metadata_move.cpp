@@ -54,7 +54,7 @@ result<format::geometry> layout_on(const volume& target, const disk_properties& 
     }
     return format::lay_out(own.layout.where, properties.metadata_sectors * format::sector_bytes,
                            properties.data_sectors * format::sector_bytes, striping,
-                           own.layout.peers);
+                           own.layout.peers, own.layout.blocks_per_bit);
 }
 
 volume* metadata_moves::find(volume_number number, std::uint64_t serial) const {
