@@ -54,7 +54,7 @@ void buffers_are_handed_out_only_with_pages_and_return_them_when_idle(void**) {
         assert_true(has_page(taken.back().data() + mib - 1));
     }
     assert_int_equal(it.growths, 3);
-    assert_false(pool.allocate(mib));
+    assert_null(pool.allocate(mib).data());
     const std::byte* const last = taken[5].data();
     taken[1].data()[7] = std::byte{7};
     taken.resize(2);
@@ -70,9 +70,9 @@ void who_cannot_wait_gets_a_buffer_although_the_growth_fails(void**) {
     it.fails = true;
     const auto buffers = std::move(*growing_buffers::create(*it.loop, 4, it.told));
     const buffer_ref first = buffers->pool().allocate(mib);
-    assert_false(buffers->pool().allocate(mib));
+    assert_null(buffers->pool().allocate(mib).data());
     assert_int_equal(it.loop->pending(), 0);
-    assert_true(buffers->pool().allocate_urgently(mib));
+    assert_non_null(buffers->pool().allocate_urgently(mib).data());
 }
 
 void a_pool_holds_back_at_its_reserve_and_shrinks_only_with_the_others(void**) {
