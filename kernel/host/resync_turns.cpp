@@ -24,7 +24,7 @@ std::string physical_disk_of(const std::string& path) {
         return path;
     }
     const dev_t device = S_ISBLK(what.st_mode) ? what.st_rdev : what.st_dev;
-    const std::string number = fmt::format("{}:{}", major(device), minor(device));
+    std::string number = fmt::format("{}:{}", major(device), minor(device));
     std::error_code problem;
     fs::path at = fs::canonical("/sys/dev/block/" + number, problem);
     while (!problem) {

@@ -18,7 +18,8 @@ using namespace lockstep::bench;
 constexpr const char* usage = R"(usage: bare_mirror DISK peer ADDRESS PORT WRITES-PER-FLUSH
        bare_mirror DISK loop NODE [ADDRESS PORT]...
        bare_mirror DISK ublk [ADDRESS PORT]...
-A last word --tls encrypts the connections; --receipts delays each local write until the peers know of it.
+A last word --tls encrypts the connections.
+A last word --receipts delays each local write until the peers know of it.
 It prints a line when it is ready, and overwrites DISK.
 )";
 

@@ -28,7 +28,7 @@ struct attach_job {
     // Of the bitmap, in one request.
     static constexpr std::size_t chunk_bytes = 16U << 20;
 
-    io_memory buffer = allocate_io_memory(2 * format::block_bytes);
+    io_memory buffer = allocate_io_memory(std::size_t{2} * format::block_bytes);
     disk_request request;
     on_outcome done;
     std::vector<std::function<void()>> waiting; // commands for the disk, until this has ended
