@@ -180,8 +180,9 @@ constexpr std::array disk_rows{
                "Resync data in flight that the controller aims at."),
     tracked(&written_options::c_max_rate,
             number_row(D, "c-max-rate", "102400k", 250, 4194304, 'k', rate,
-                       "Upper limit of the resync controller. While it and c-min-rate are unset, "
-                       "only a verify has this limit.")),
+                       "Upper limit of the resync controller. While it is unset, ranges that need "
+                       "no transfer do not count; with c-min-rate unset too, a resync has no limit "
+                       "while the application does not write.")),
     tracked(&written_options::c_min_rate,
             number_row(D, "c-min-rate", "250k", 0, 4194304, 'k', rate,
                        "Application I/O throttles a resync to this speed; 0: no throttling. While "

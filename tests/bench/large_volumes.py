@@ -6,6 +6,7 @@ import mmap
 import os
 import random
 import statistics
+import subprocess
 import time
 from functools import partial
 
@@ -226,6 +227,17 @@ def memory(bench, name, hosts, volume):
               bitmaps_mib + 32, 1.0, below=True)
 
 
+@contextlib.contextmanager
+def rare_writes(device, area):
+    """They keep the default c-max-rate in force, so that a resync does not end before a writer has begun."""
+    with subprocess.Popen(["fio", "--name=x", "--thread", f"--filename={device}", "--direct=1", "--rw=randwrite", "--rate_iops=10",
+                           "--time_based", "--runtime=1d", *area], stdout=subprocess.DEVNULL) as writer:
+        try:
+            yield
+        finally:
+            writer.kill()
+
+
 def yielding(bench):
     """A first sync of random data, alone and beside a light and a saturating writer."""
     first, second = both = started(bench, "yielding", 2)
@@ -251,14 +263,17 @@ def yielding(bench):
     def saturating():
         return fio(bench, first.node, "randwrite", *area, *depth(32))
 
+    began = time.monotonic()
     first.primary()
     wait_until(lambda: first.all_disks_are("UpToDate"), "the first sync", 600)
-    seen = in_turns(bench, alone=saturating,
-                    idle=lambda: sync_beside(lambda: fio(bench, first.node, "randread", *area, "--rate_iops=1")),
-                    light=lambda: sync_beside(lambda: fio(bench, first.node, "randwrite", *area, "--fsync=1", "--rate_iops=20")),
-                    busy=lambda: sync_beside(saturating))
-    bench.row("resync beside 20 fsyncs a second", seen["light"][0], "MiB/s", "an idle resync", seen["idle"][0], 0.7)
-    bench.row("resync beside a saturating writer", seen["busy"][0], "MiB/s", "an idle resync", seen["idle"][0], None)
+    bench.row("first sync with default options", (bench.size >> 20) / (time.monotonic() - began), "MiB/s", "c-max-rate", 100, 2)
+    with rare_writes(first.node, area):
+        seen = in_turns(bench, alone=saturating,
+                        idle=lambda: sync_beside(lambda: fio(bench, first.node, "randread", *area, "--rate_iops=1")),
+                        light=lambda: sync_beside(lambda: fio(bench, first.node, "randwrite", *area, "--fsync=1", "--rate_iops=20")),
+                        busy=lambda: sync_beside(saturating))
+    bench.row("resync beside 20 fsyncs a second", seen["light"][0], "MiB/s", "one beside rare writes", seen["idle"][0], 0.7)
+    bench.row("resync beside a saturating writer", seen["busy"][0], "MiB/s", "one beside rare writes", seen["idle"][0], None)
     bench.row("a saturating writer beside a resync", seen["busy"][1], "iops", "itself alone", seen["alone"][0], 0.7)
     for each in both:
         each.stop()

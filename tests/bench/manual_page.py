@@ -32,7 +32,7 @@ TABLES = {
     },
     "resync": {
         "the first sync": ("first sync over loopback", "dd with O_DIRECT at 4 MiB"),
-        "a resync beside a saturating writer": ("resync beside a saturating writer", "an idle resync"),
+        "a resync beside a saturating writer": ("resync beside a saturating writer", "one beside rare writes"),
         "that writer": ("a saturating writer beside a resync", "itself alone"),
     },
     "a client's outage": {name: (f"outage: {name}", against) for name, (_, _, against) in outages.USUAL.items()},

@@ -361,10 +361,29 @@ void the_source_answers_at_the_minimum_rate(void**) {
     assert_true(begun / 2 >= 9000 && begun / 2 <= 11000);
 }
 
+void the_default_limit_can_be_lifted_while_the_application_is_idle(void**) {
+    const auto kib_in_two_seconds = [](const disk_options& options, std::uint64_t application) {
+        simulation link(options, 2048, 1000 * std::uint64_t{mib}, millisecond / 5);
+        link.pace.lift_default_limit_while_idle(true);
+        link.set_application(application);
+        link.run_until(second);
+        const std::uint64_t before = link.done_kib();
+        link.run_until(3 * second);
+        return link.done_kib() - before;
+    };
+    disk_options options;
+    options.c_min_rate_kib = 0; // as beside the gate
+    assert_in_range(kib_in_two_seconds(options, 0), 1600 * mib, 2001 * mib);
+    assert_in_range(kib_in_two_seconds(options, 1), 180 * mib, 210 * mib);
+    options.written.c_max_rate = true;
+    assert_in_range(kib_in_two_seconds(options, 0), 180 * mib, 210 * mib);
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
+        cmocka_unit_test(the_default_limit_can_be_lifted_while_the_application_is_idle),
         cmocka_unit_test(never_more_than_the_maximum_in_any_second),
         cmocka_unit_test(a_fixed_rate_is_kept_within_5_percent),
         cmocka_unit_test(the_defaults_reach_their_maximum_rate),

@@ -74,6 +74,7 @@ void online_verify::begun(peer_volume& target) {
                                      : target.own.size_sectors;
         target.run.left_bits = blocks - first;
         target.pace.configure(context_.plane->syncs.options_for(target), peer_.net.max_buffers);
+        target.pace.lift_default_limit_while_idle(false);
         target.pace.start(context_.now());
         target.resync_timer.arm(context_.now());
         context_.log(log_level::info, target,

@@ -49,9 +49,8 @@ void resync_runner::configure_pace(peer_volume& target) {
         target.run.gate = has_gate ? std::optional(resync_gate{}) : std::nullopt;
     }
     wanted.c_min_rate_kib = has_gate ? 0 : wanted.c_min_rate_kib;
-    // The gate protects the application, so the default limit would only waste idle time.
-    wanted.c_max_rate_kib = has_gate && !limits_rate(wanted) ? 0 : wanted.c_max_rate_kib;
     target.pace.configure(wanted, peer_.net.max_buffers);
+    target.pace.lift_default_limit_while_idle(has_gate);
 }
 
 bool resync_runner::gate_is_open(peer_volume& target) const {

@@ -13,6 +13,7 @@ constexpr std::int64_t first_budget_min = 256; // 128 KiB
 constexpr std::int64_t sectors_per_kib = 2;
 constexpr std::int64_t steps_per_second = 10;
 constexpr instant long_round_trip = nanoseconds_per_second / 200;
+constexpr instant lift_after = 3 * nanoseconds_per_second / 10;
 constexpr std::int64_t pipe_max = 64 << 11;
 // Two requests of the largest size, which take their own time on the link and on the disks.
 constexpr std::int64_t pipe_slack_max = 2 << 11;
@@ -86,7 +87,7 @@ void resync_pace::forget_plan() {
 }
 
 std::int64_t resync_pace::most_in_a_second() const {
-    const std::int64_t rate_kib = fixed_rate() ? resync_rate_kib_ : max_rate_kib_;
+    const std::int64_t rate_kib = fixed_rate() ? resync_rate_kib_ : is_lifted_ ? 0 : max_rate_kib_;
     // One block at least, or a rate below 4 KiB/s would never get to it.
     return rate_kib == 0 ? unlimited : std::max(rate_kib * sectors_per_kib, block);
 }
@@ -176,6 +177,9 @@ void resync_pace::step(instant now, std::int64_t in_flight) {
 std::uint32_t resync_pace::blocks_now(instant now, std::uint64_t in_flight_sectors) {
     const auto in_flight = static_cast<std::int64_t>(in_flight_sectors);
     advance_slots(now);
+    const std::uint64_t used = throttle_.application_sectors();
+    idle_from_ = std::exchange(application_sectors_, used) != used ? now + lift_after : idle_from_;
+    is_lifted_ = lifts_limit_ && !max_rate_is_set_ && now >= idle_from_;
     // An idle link; below the maximum, so that this does not spend a second's worth at once.
     const bool came_back_early = !fixed_rate() && !throttled_ && below_maximum_ &&
                                  budget_ < block && in_flight == 0 && arrived_ > 0;

@@ -50,6 +50,8 @@ public:
 
     // Takes over the options (at any time); max_buffers in pages of 4 KiB.
     void configure(const options::disk_options& disk, std::uint32_t max_buffers);
+    // An unset c-max-rate then holds only for 0.3 s after the application has used the disk.
+    void lift_default_limit_while_idle(bool lifts) { lifts_limit_ = lifts; }
     // A resync or verify begins or goes on after a pause.
     void start(instant now);
 
@@ -102,6 +104,7 @@ private:
     std::int64_t fill_target_ = 0;
     std::uint32_t max_rate_kib_ = 0;
     bool max_rate_is_set_ = false;
+    bool lifts_limit_ = false;
     std::uint32_t resync_rate_kib_ = 0;
     std::int64_t window_ = 0;
     std::int64_t pipe_limit_ = 0; // a chosen max-buffers is obeyed
@@ -122,6 +125,9 @@ private:
     rate_meter fixed_;
     resync_throttle throttle_;
     bool throttled_ = false;
+    std::uint64_t application_sectors_ = 0; // of the throttle, at the last look
+    instant idle_from_ = 0;
+    bool is_lifted_ = false;
     std::uint32_t want_kib_ = 0;
 
     instant round_trip_ = never;
