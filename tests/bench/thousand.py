@@ -1,0 +1,112 @@
+"""100 and 1,000 resources with three replicas each under lockstepd: how time and memory grow with their number.
+
+$COUNTS: the two numbers, with a comma."""
+
+import contextlib
+import os
+import subprocess
+import time
+
+from harness import disks
+from harness.checks import until
+from harness.commands import run
+from harness.corosync import CorosyncCluster
+from harness.daemons import Daemons
+
+from footprint import own_mib
+from node_loss import METADATA, SMALL, host_pid
+from servers import cpu_us
+
+COUNTS = [int(each) for each in os.environ.get("COUNTS", "100,1000").split(",")]
+LIMIT = 1800
+
+
+def drbd_conf(nodes, count):
+    def resource(index):
+        hosts = "".join(f"on {each.name} {{ node-id {number}; address {each.replication_address}:{7000 + index}; }} "
+                        for number, each in enumerate(nodes))
+        return (f"resource r{index} {{ device minor {index}; disk /dev/disk{index}; meta-disk internal; {hosts}"
+                f"connection-mesh {{ hosts {' '.join(each.name for each in nodes)}; }} }}\n")
+    return "common { options { quorum majority; on-no-quorum io-error; } }\n" + "".join(map(resource, range(count)))
+
+
+def on_all(nodes, script):
+    running = [subprocess.Popen(node.command("sh", "-ec", script), stdout=subprocess.DEVNULL) for node in nodes]
+    if any([each.wait(LIMIT) for each in running]):
+        raise SystemExit(f"{script} has failed")
+
+
+def processes_of(node):
+    """Its engines with their keepers and log writers, and its daemon."""
+    found = [host_pid(node, "lockstepd")]
+    for pid in run("pgrep", "-x", "lockstep-(engine|keeper|log)").stdout.split():
+        with contextlib.suppress(OSError):
+            found += [pid] if os.stat(f"/proc/{pid}/ns/pid").st_ino == node.pid_namespace else []
+    return found
+
+
+class Fleet(Daemons):
+    def __init__(self, cluster, count):
+        super().__init__(cluster)
+        self.count = count
+
+    def primaries(self, node):
+        return node.run("drbdsetup", "status", seconds=LIMIT).count(" role:Primary\n  disk:UpToDate")
+
+    def seconds_to_come_up(self):
+        """From `drbdadm up all` until all are Primary on the first node."""
+        nodes = self.cluster.nodes
+        for node in nodes:
+            node.write("/etc/drbd.conf", drbd_conf(nodes, self.count))
+            node.write("/etc/lockstep.conf", "common { promotion self; prefer alpha; }\n")
+            node.run("drbdadm", "--force", "create-md", "r0")
+            node.run("python3", "-c", METADATA, self.count, seconds=LIMIT)
+            self.start_daemon(node)
+        self.alpha.run("lockstep", "init")
+        for node in nodes[1:]:
+            self.alpha.run("lockstep", "add-node", node.name)
+        self.alpha.shell(f"for i in $(seq 0 {self.count - 1}); do lockstep create r$i --in-sync alpha; done", seconds=LIMIT)
+        began = time.monotonic()
+        on_all(nodes, "drbdadm up all")
+        self.alpha.shell("drbdadm wait-connect all; drbdadm -- --clear-bitmap new-current-uuid all", seconds=LIMIT)
+        until(lambda: self.primaries(self.alpha) == self.count, "all to be Primary", LIMIT, 1)
+        return time.monotonic() - began
+
+    def idle(self):
+        """Percent of a processor, and MiB, of the first node."""
+        pids = processes_of(self.alpha)
+        time.sleep(10)
+        before, began = sum(map(cpu_us, pids)), time.monotonic()
+        time.sleep(20)
+        return (sum(map(cpu_us, pids)) - before) / (time.monotonic() - began) / 1e4, sum(map(own_mib, pids))
+
+    def seconds_to_fail_over(self):
+        """From the loss of power until all are Primary elsewhere."""
+        began = time.monotonic()
+        self.alpha.pull_plug()
+        until(lambda: self.primaries(self.beta) + self.primaries(self.gamma) == self.count, "the failover", LIMIT, self.count / 500)
+        took = time.monotonic() - began
+        self.alpha.clear_away()
+        return took
+
+
+def measured(bench, count):
+    disks.LOOP_NODES = 7 * count
+    with CorosyncCluster("thousand", bench.stage, ("alpha", "beta", "gamma"), real_time=True) as cluster:
+        for node in cluster.nodes:
+            for index in range(count):
+                node.add_disk(f"disk{index}", SMALL)
+        cluster.start()
+        fleet = Fleet(cluster, count)
+        yield "coming up", "s", fleet.seconds_to_come_up()
+        percent, mib = fleet.idle()
+        bench.row(f"{count} resources, idle", percent, "%", "5 % of a processor", 5, 1.0, below=True)
+        yield "memory", "MiB", mib
+        yield "failover", "s", fleet.seconds_to_fail_over()
+
+
+def thousand(bench):
+    few, many = COUNTS
+    seen = {what: value for what, _, value in measured(bench, few)}
+    for what, unit, value in measured(bench, many):
+        bench.row(f"{many} resources, {what}", value, unit, f"{few} resources", seen[what], 1.2 * many / few, below=True)
