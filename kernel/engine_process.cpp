@@ -259,12 +259,12 @@ result<> process::start_rooms() {
 }
 
 result<> process::map_memory() {
-    const host::memory_growth::calls told{[this] {
-                                              if (resource_ != nullptr) {
-                                                  resource_->memory_has_grown();
-                                              }
-                                          },
-                                          [this] { return settings_.faults.strikes_memory(); }};
+    const host::memory_growth::shared told{[this] {
+                                               if (resource_ != nullptr) {
+                                                   resource_->memory_has_grown();
+                                               }
+                                           },
+                                           [this] { return settings_.faults.strikes_memory(); }};
     auto peer = host::growing_buffers::create(*loop_, settings_.peer_buffers_mib, told);
     auto client = host::growing_buffers::create(*loop_, settings_.client_buffers_mib, told);
     if (!peer || !client) {

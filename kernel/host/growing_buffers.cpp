@@ -8,17 +8,17 @@ namespace lockstep::host {
 constexpr std::size_t growth_step_bytes = std::size_t{2} << 20; // a huge page
 
 result<std::unique_ptr<growing_buffers>>
-growing_buffers::create(event_loop& loop, std::size_t growth_mib, calls told) {
+growing_buffers::create(event_loop& loop, std::size_t growth_mib, shared given) {
     auto arena = memory_arena::map((growth_mib << 20) + reserve_bytes, growth_mib << 20);
     if (!arena) {
         return tl::unexpected(arena.error());
     }
     touch_pages(arena->bytes().last(reserve_bytes));
-    return std::make_unique<growing_buffers>(loop, std::move(*arena), std::move(told));
+    return std::make_unique<growing_buffers>(loop, std::move(*arena), std::move(given));
 }
 
-growing_buffers::growing_buffers(event_loop& loop, memory_arena arena, calls told)
-    : memory_growth(loop, std::move(told)), arena_(std::move(arena)),
+growing_buffers::growing_buffers(event_loop& loop, memory_arena arena, shared given)
+    : memory_growth(loop, std::move(given)), arena_(std::move(arena)),
       pool_(arena_.bytes(), arena_.bytes().size() - reserve_bytes, this) {}
 
 byte_span growing_buffers::next_range() {

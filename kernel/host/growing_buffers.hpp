@@ -16,8 +16,8 @@ public:
 
     // The pool can grow by `growth_mib`.
     static result<std::unique_ptr<growing_buffers>> create(event_loop& loop, std::size_t growth_mib,
-                                                           calls told);
-    growing_buffers(event_loop& loop, memory_arena arena, calls told);
+                                                           shared given);
+    growing_buffers(event_loop& loop, memory_arena arena, shared given);
 
     replica::buffer_pool& pool() { return pool_; }
 

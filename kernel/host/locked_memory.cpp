@@ -6,8 +6,6 @@
 #include <cstring>
 #include <utility>
 
-#include "kernel/base/check.hpp"
-
 namespace lockstep::host {
 
 namespace {
@@ -47,34 +45,25 @@ result<memory_arena> memory_arena::map(std::size_t bytes, std::size_t huge_bytes
     if (head != huge_page) {
         ::munmap(begin + head + bytes, huge_page - head);
     }
-    memory_arena made(begin + head, bytes, huge_bytes);
-    made.advise();
-    return made;
-}
-
-// In a huge page a request lies in one piece: the disk's driver pins and maps it at once.
-void memory_arena::advise() const {
-    ::madvise(memory_, huge_bytes_, MADV_HUGEPAGE);
-    ::madvise(memory_ + huge_bytes_, size_ - huge_bytes_, MADV_NOHUGEPAGE);
+    // In a huge page a request lies in one piece: the disk's driver pins and maps it at once.
+    ::madvise(begin + head, huge_bytes, MADV_HUGEPAGE);
+    ::madvise(begin + head + huge_bytes, bytes - huge_bytes, MADV_NOHUGEPAGE);
+    return memory_arena(begin + head, bytes);
 }
 
 // MADV_DONTNEED refuses locked memory.
 void memory_arena::discard(std::size_t offset, std::size_t bytes) {
-    if (bytes != 0) {
-        LOCKSTEP_CHECK(::mmap(memory_ + offset, bytes, PROT_READ | PROT_WRITE,
-                              MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) != MAP_FAILED);
-        advise();
-    }
+    ::munlock(memory_ + offset, bytes);
+    ::madvise(memory_ + offset, bytes, MADV_DONTNEED);
+    ::mlock2(memory_ + offset, bytes, MLOCK_ONFAULT);
 }
 
 memory_arena::memory_arena(memory_arena&& other) noexcept
-    : memory_(std::exchange(other.memory_, nullptr)), size_(std::exchange(other.size_, 0)),
-      huge_bytes_(other.huge_bytes_) {}
+    : memory_(std::exchange(other.memory_, nullptr)), size_(std::exchange(other.size_, 0)) {}
 
 memory_arena& memory_arena::operator=(memory_arena&& other) noexcept {
     std::swap(memory_, other.memory_);
     std::swap(size_, other.size_);
-    std::swap(huge_bytes_, other.huge_bytes_);
     return *this;
 }
 

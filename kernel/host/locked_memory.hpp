@@ -23,13 +23,10 @@ public:
     void discard(std::size_t offset, std::size_t bytes);
 
 private:
-    memory_arena(std::byte* memory, std::size_t size, std::size_t huge_bytes)
-        : memory_(memory), size_(size), huge_bytes_(huge_bytes) {}
-    void advise() const;
+    memory_arena(std::byte* memory, std::size_t size) : memory_(memory), size_(size) {}
 
     std::byte* memory_ = nullptr;
     std::size_t size_ = 0;
-    std::size_t huge_bytes_ = 0;
 };
 
 // Makes the kernel allocate the pages now, and keeps their content.

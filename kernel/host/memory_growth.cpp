@@ -10,12 +10,12 @@ namespace lockstep::host {
 
 constexpr instant growth_period = 3 * second;
 
-memory_growth::memory_growth(event_loop& loop, calls told)
+memory_growth::memory_growth(event_loop& loop, shared given)
     : completion([](completion& self, int result, unsigned) {
           static_cast<memory_growth&>(self).allocated(result);
       }),
       timer([](timer& self) { static_cast<memory_growth&>(self).end_period(); }), loop_(loop),
-      told_(std::move(told)) {}
+      shared_(std::move(given)) {}
 
 memory_growth::~memory_growth() {
     loop_.clear_timer(*this);
@@ -29,17 +29,19 @@ void memory_growth::note_need() {
     if (pending || has_failed_ || (range_ = next_range()).empty()) {
         return;
     }
-    has_failed_ = told_.fails();
+    has_failed_ = shared_.fails();
     if (!has_failed_) {
+        ++*shared_.allocations;
         loop_.populate(*this, range_.data(), range_.size());
     }
 }
 
 void memory_growth::note_growth() {
-    told_.has_grown();
+    shared_.has_grown();
 }
 
 void memory_growth::allocated(int result) {
+    --*shared_.allocations;
     const byte_span next = next_range();
     if (next.data() != range_.data() || next.size() != range_.size()) {
         note_need(); // the memory has changed meanwhile
@@ -57,7 +59,7 @@ void memory_growth::allocated(int result) {
 
 void memory_growth::end_period() {
     has_failed_ = false;
-    if (pending || shrink(std::exchange(was_needed_, false))) {
+    if (*shared_.allocations != 0 || shrink(std::exchange(was_needed_, false))) {
         loop_.set_timer(*this, loop_.now() + growth_period);
     } else {
         release_free_heap();

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 
 #include "kernel/base/bytes.hpp"
 #include "kernel/host/event_loop.hpp"
@@ -12,13 +13,16 @@ namespace lockstep::host {
 
 class memory_growth : completion, timer {
 public:
-    struct calls {
+    // All growing memory of a process gets copies of one of these.
+    struct shared {
         std::function<void()> has_grown;
         // For fault injection. True: this allocation fails.
         std::function<bool()> fails;
+        // An allocation holds the lock of the address space, for which shrinking would wait.
+        std::shared_ptr<unsigned> allocations = std::make_shared<unsigned>(0);
     };
 
-    memory_growth(event_loop& loop, calls told);
+    memory_growth(event_loop& loop, shared given);
     // The loop must not run again while an allocation is under way.
     virtual ~memory_growth();
 
@@ -38,7 +42,7 @@ private:
     void end_period();
 
     event_loop& loop_;
-    calls told_;
+    shared shared_;
     byte_span range_;         // of the allocation under way
     bool was_needed_ = false; // in this period
     bool has_failed_ = false; // likewise

@@ -30,7 +30,7 @@ struct world {
     std::unique_ptr<event_loop> loop = std::move(*event_loop::create());
     int growths = 0;
     bool fails = false;
-    memory_growth::calls told{[this] { ++growths; }, [this] { return fails; }};
+    memory_growth::shared told{[this] { ++growths; }, [this] { return fails; }};
 };
 
 bool has_page(const void* address) {
