@@ -366,9 +366,9 @@ void the_default_limit_can_be_lifted_while_the_application_is_idle(void**) {
         simulation link(options, 2048, 1000 * std::uint64_t{mib}, millisecond / 5);
         link.pace.lift_default_limit_while_idle(true);
         link.set_application(application);
-        link.run_until(second);
+        link.run_until(link.now() + second);
         const std::uint64_t before = link.done_kib();
-        link.run_until(3 * second);
+        link.run_until(link.now() + 2 * second);
         return link.done_kib() - before;
     };
     disk_options options;
