@@ -37,6 +37,10 @@ struct watching : lone_mechanism {
         peer.link.last_received = {world.time, world.time};
         peer.keepalive.start();
     }
+    void send_write() {
+        neighbours.oldest_sent = world.time;
+        peer.keepalive.packet_queued();
+    }
 };
 
 void a_silent_peer_is_lost_after_ping_int_and_ping_timeout(void**) {
@@ -61,7 +65,7 @@ void a_write_waits_for_a_silent_peer_for_timeout_and_ping_timeout(void**) {
     for (const instant idle : {instant{0}, seconds(1), seconds(7)}) {
         watching it(100);
         it.pass(idle);
-        neighbours.oldest_sent = it.world.time;
+        it.send_write();
         it.pass(milliseconds(6'500) - 1);
         assert_int_equal(neighbours.pings, 1);
         assert_false(neighbours.dropped.has_value());
@@ -73,7 +77,7 @@ void a_write_waits_for_a_silent_peer_for_timeout_and_ping_timeout(void**) {
 // The peer lives, and its disk hangs.
 void an_unanswered_write_is_waited_for_ko_count_times(void**) {
     watching it(100);
-    neighbours.oldest_sent = it.world.time;
+    it.send_write();
     for (unsigned pings = 1; pings <= 2; ++pings) {
         it.pass(seconds(6));
         assert_int_equal(neighbours.pings, pings);
@@ -97,6 +101,26 @@ void the_answer_to_an_earlier_ping_does_not_count(void**) {
     assert_true(answered);
 }
 
+void an_idle_connection_wakes_the_engine_only_for_its_pings(void**) {
+    watching it(10);
+    it.pass(seconds(10));
+    it.peer.link.last_received[1] = it.world.time;
+    it.peer.keepalive.ping_answered();
+    assert_int_equal(it.peer.context.clock.next(), it.world.time + seconds(10));
+}
+
+void a_hung_peer_is_dropped_also_after_an_idle_time(void**) {
+    watching it(100);
+    it.pass(seconds(20));
+    it.send_write();
+    for (int second = 0; second < 22; ++second) {
+        assert_false(neighbours.dropped.has_value());
+        it.pass(seconds(1));
+        it.peer.link.last_received[1] = it.world.time;
+    }
+    assert_true(neighbours.dropped == state::connection::timeout);
+}
+
 } // namespace
 
 int main() {
@@ -106,6 +130,8 @@ int main() {
         cmocka_unit_test(a_write_waits_for_a_silent_peer_for_timeout_and_ping_timeout),
         cmocka_unit_test(an_unanswered_write_is_waited_for_ko_count_times),
         cmocka_unit_test(the_answer_to_an_earlier_ping_does_not_count),
+        cmocka_unit_test(an_idle_connection_wakes_the_engine_only_for_its_pings),
+        cmocka_unit_test(a_hung_peer_is_dropped_also_after_an_idle_time),
     };
     return cmocka_run_group_tests_name("replica_keepalive", tests, nullptr, nullptr);
 }

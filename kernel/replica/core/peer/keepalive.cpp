@@ -14,7 +14,7 @@ keepalive::keepalive(peer& of)
       stall_timer_(context_.clock, [this] { check_stalled(); }) {}
 
 void keepalive::start() {
-    ping_sent_ = never;
+    ping_sent_ = idle_since_ = never;
     stalled_for_ = 0;
     check_later();
     stall_timer_.arm(context_.now() + deciseconds(peer_.net.timeout_ds));
@@ -23,7 +23,7 @@ void keepalive::start() {
 void keepalive::stop() {
     ping_timer_.cancel();
     stall_timer_.cancel();
-    ping_sent_ = never;
+    ping_sent_ = idle_since_ = never;
     sent_ = 0;
     answered_ = 0;
     for (auto& each : std::exchange(waiting_, {})) {
@@ -36,9 +36,22 @@ instant keepalive::last_received() const {
 }
 
 // Soon enough for a write that is sent right now, so that writes need not touch the timer.
+instant keepalive::check_interval() const {
+    return std::min(seconds(peer_.net.ping_int_s), deciseconds(peer_.net.timeout_ds));
+}
+
 void keepalive::check_later() {
     ping_timer_.arm(context_.now() +
-                    std::min(seconds(peer_.net.ping_int_s), deciseconds(peer_.net.timeout_ds)));
+                    (idle_since_ == never ? check_interval() : seconds(peer_.net.ping_int_s)));
+}
+
+void keepalive::end_idle() {
+    const instant now = context_.now();
+    const instant period = deciseconds(peer_.net.timeout_ds);
+    stall_timer_.arm(now + period - (now - std::exchange(idle_since_, never)) % period);
+    if (ping_sent_ == never) {
+        ping_timer_.arm_earlier(now + check_interval());
+    }
 }
 
 void keepalive::send_ping() {
@@ -151,7 +164,12 @@ void keepalive::check_stalled() {
                                     limit * peer_.net.ko_count / nanoseconds_per_second));
         return;
     }
-    stall_timer_.arm(now + limit);
+    if (peer_.transfers.oldest_sent() == never &&
+        std::ranges::min(peer_.link.send_blocked_since) == never) {
+        idle_since_ = now;
+    } else {
+        stall_timer_.arm(now + limit);
+    }
 }
 
 } // namespace lockstep::replica

@@ -25,6 +25,12 @@ public:
     void meta_received();
     void ping_answered();
     void data_sent() { stalled_for_ = 0; }
+    // The link has queued something that can wait for the peer.
+    void packet_queued() {
+        if (idle_since_ != never) {
+            end_idle();
+        }
+    }
     // PING now; `done` when this very one was answered: the peer has then received what was sent
     // before on meta, and we have what it had sent there. False if the connection broke.
     void ping(std::function<void(bool)> done);
@@ -38,6 +44,8 @@ private:
     void check();
     void check_later();
     void check_stalled();
+    void end_idle();
+    instant check_interval() const;
     void send_ping();
     instant last_received() const;
 
@@ -46,6 +54,8 @@ private:
     timer ping_timer_;
     timer stall_timer_;
     instant ping_sent_ = never;
+    // Nothing has waited for the peer since then. Only ping-int wakes the engine meanwhile.
+    instant idle_since_ = never;
     std::uint32_t stalled_for_ = 0; // timeouts in a row without progress
     // PINGs are answered in their order.
     std::uint64_t sent_ = 0;

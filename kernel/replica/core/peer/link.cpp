@@ -71,6 +71,10 @@ void link::push(channel which, outgoing_packet& packet) {
 
 void link::note_queued(channel which) {
     instant& since = send_blocked_since[static_cast<std::size_t>(which)];
+    // A single packet on the meta connection is mostly a PING or its answer.
+    if (which == channel::data || since != never) {
+        peer_.keepalive.packet_queued();
+    }
     if (since == never) {
         since = context_.now();
     }
