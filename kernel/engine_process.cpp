@@ -286,6 +286,11 @@ result<> process::start_front_ends() {
     front.device = settings_.device;
     front.outlives_engine = may_have_successor_;
     front.changed = [this] { keep_recovery_note(); };
+    front.clients_changed = [this] {
+        if (server_ != nullptr) {
+            server_->expect_changes();
+        }
+    };
     front.warn = [this](const std::string& text) { note(log_severity::warning, text); };
     front.lost = [this](replica::volume_number volume, const std::string& why) {
         note(log_severity::error, "volume " + std::to_string(volume) +

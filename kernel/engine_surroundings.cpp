@@ -263,6 +263,7 @@ void process::changed() {
     keep_recovery_note();
     if (server_ != nullptr) {
         server_->clients().changed();
+        server_->expect_changes();
     }
 }
 

@@ -225,6 +225,13 @@ void order_of_destruction(std::vector<event>& events) {
     });
 }
 
+bool is_in_progress(const snapshot& state) {
+    return std::ranges::any_of(state.connections, [](const connection_snapshot& connection) {
+        return std::ranges::any_of(connection.peer_devices,
+                                   [](const auto& each) { return each.progress.running; });
+    });
+}
+
 } // namespace
 
 void name_peer(event& in, const connection_snapshot& from) {
@@ -269,11 +276,13 @@ std::vector<event> describe(const snapshot& from, std::int64_t time_us, with_sta
 }
 
 void event_stream::start(const snapshot& now) {
+    has_progress_ = is_in_progress(now);
     known_ = describe(now, 0, wanted_);
     std::erase_if(known_, is_nameless);
 }
 
 std::vector<event> event_stream::step(const snapshot& now, std::int64_t time_us) {
+    has_progress_ = is_in_progress(now);
     std::vector<event> before = std::exchange(known_, describe(now, time_us, wanted_));
     std::erase_if(known_, is_nameless);
     std::vector<event> out;

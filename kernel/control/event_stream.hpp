@@ -27,10 +27,13 @@ public:
     // What happened since the last start() or step(). Statistics alone are no event, progress only
     // from one full percent to the next.
     std::vector<event> step(const snapshot& now, std::int64_t time_us);
+    // A resync or a verify ran in the last snapshot.
+    bool has_progress() const { return has_progress_; }
 
 private:
     with_statistics wanted_;
     std::vector<event> known_; // each object, as it was reported last
+    bool has_progress_ = false;
 };
 
 // Says in an event which peer it is about.

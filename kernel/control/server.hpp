@@ -64,6 +64,8 @@ public:
     // To be called from ports::changed(), and when something that only the engine knows (a device
     // name, an address) has changed. Costs nothing while nobody watches.
     void changed();
+    // A resync or a verify ran at the last changed(). Nobody reports its progress to the server.
+    bool shows_progress() const { return stream_.has_progress(); }
     // A handler was started, or ended with `status` (its exit code; 0..255). For a volume's
     // handler volume and minor are given.
     void helper_called(std::string_view name, std::uint64_t number,

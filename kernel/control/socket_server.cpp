@@ -6,6 +6,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <array>
 #include <cerrno>
 #include <chrono>
@@ -21,7 +22,8 @@ namespace {
 constexpr std::size_t max_clients = 64;
 constexpr std::size_t receive_bytes = 16U << 10;
 constexpr int backlog = 16;
-constexpr host::instant look_interval = 500 * host::millisecond;
+constexpr host::instant look_interval_min = 500 * host::millisecond;
+constexpr host::instant look_interval_max = 120 * host::second;
 constexpr host::instant accept_retry = 200 * host::millisecond;
 constexpr int code_exists = 161;
 
@@ -145,7 +147,7 @@ std::unique_ptr<socket_server> socket_server::serve(host::event_loop& loop, targ
 socket_server::socket_server(host::event_loop& loop, target& engine, owned_fd listening,
                              std::string path, hello greeting)
     : loop_(loop), listening_(std::move(listening)), path_(std::move(path)),
-      server_(engine, *this, std::move(greeting)) {
+      server_(engine, *this, std::move(greeting)), look_interval_(look_interval_min) {
     accept_.owner = sweep_.owner = linger_.owner = accept_again_.owner = look_.owner = this;
     accept_.done = [](host::completion& self, int result, unsigned) {
         static_cast<owned<host::completion>&>(self).owner->accepted(result);
@@ -158,8 +160,8 @@ socket_server::socket_server(host::event_loop& loop, target& engine, owned_fd li
     };
     look_.fired = [](host::timer& self) {
         socket_server& own = *static_cast<owned<host::timer>&>(self).owner;
-        own.looking_ = false;
         own.server_.changed();
+        own.look_interval_ = std::min(3 * own.look_interval_, look_interval_max);
         own.look_again();
     };
     accept_again_.fired = [](host::timer& self) {
@@ -274,10 +276,18 @@ void socket_server::hang_up(client_id client, bool at_once) {
 }
 
 void socket_server::look_again() {
-    if (!looking_ && !closing_ && server_.watchers() > 0) {
-        looking_ = true;
-        loop_.set_timer(look_, loop_.now() + look_interval);
+    if (server_.shows_progress()) {
+        look_interval_ = look_interval_min;
     }
+    const host::instant due = loop_.now() + look_interval_;
+    if (!closing_ && server_.watchers() > 0 && due < look_.when) {
+        loop_.set_timer(look_, due);
+    }
+}
+
+void socket_server::expect_changes() {
+    look_interval_ = look_interval_min;
+    look_again();
 }
 
 // Shutting the socket down ends whatever the kernel still holds of it; the connection and its

@@ -30,6 +30,9 @@ public:
     socket_server& operator=(const socket_server&) = delete;
 
     server& clients() { return server_; }
+    // Something may change that is not reported to server::changed(). The server then looks soon,
+    // and less and less often afterwards, so that an idle engine sleeps.
+    void expect_changes();
     // The directory of the socket was renamed.
     void moved_to(std::string path) { path_ = std::move(path); }
 
@@ -76,9 +79,8 @@ private:
     owned<host::deferred> sweep_;
     owned<host::timer> linger_;
     owned<host::timer> accept_again_; // after a failure such as too many open files
-    // Progress of a resync, and who has the device open, change without a word: watched for.
     owned<host::timer> look_;
-    bool looking_ = false;
+    host::instant look_interval_;
     bool closing_ = false;
 };
 

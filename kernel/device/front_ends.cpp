@@ -18,7 +18,8 @@ public:
                            replica::buffer_pool& buffers, front_end_settings settings)
         : settings_(std::move(settings)), around_{loop, keeper, engine, buffers, settings_},
           nbd_(loop, engine, buffers,
-               {settings_.resource, settings_.nbd_socket, settings_.nbd_listen}) {
+               {settings_.resource, settings_.nbd_socket, settings_.nbd_listen,
+                settings_.clients_changed}) {
         turn_.owner = this;
         turn_.run = [](host::deferred& self) { static_cast<turn&>(self).owner->take_turn(); };
     }

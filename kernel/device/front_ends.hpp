@@ -46,6 +46,7 @@ struct front_end_settings {
     bool outlives_engine = false; // devices wait for the next engine when this one dies
     // What block_device() says is something else now.
     std::function<void()> changed = [] {};
+    std::function<void()> clients_changed = [] {}; // of NBD
     std::function<void(const std::string&)> warn = [](const std::string&) {};
     // A published volume lost its device node for a reason outside (somebody detached the loop
     // device). It is still an NBD export; for a new node, withdraw() and publish() it.

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -17,6 +18,7 @@ struct nbd_export {
     volume_properties properties;
     volume_io* engine = nullptr;
     unsigned clients = 0; // connections that are past negotiation
+    std::function<void()> clients_changed = [] {};
 
     std::uint16_t transmission_flags() const;
 };

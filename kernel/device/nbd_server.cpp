@@ -58,7 +58,7 @@ result<> nbd_server::publish(const volume_properties& properties) {
             return listening;
         }
     }
-    exports_.add(properties);
+    exports_.add(properties).clients_changed = settings_.clients_changed;
     return {};
 }
 

@@ -18,6 +18,7 @@ struct nbd_server_settings {
     std::string resource;
     std::string socket; // path of the unix socket; empty: none
     std::string listen; // "ADDRESS:PORT" or "[ADDRESS]:PORT"; empty: none
+    std::function<void()> clients_changed = [] {};
 };
 
 class nbd_server : private nbd_connection_owner {

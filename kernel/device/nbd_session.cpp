@@ -196,6 +196,7 @@ bool nbd_session::take_negotiation() {
     if (negotiation_->now() == nbd_negotiation::phase::transmission) {
         export_ = negotiation_->chosen();
         ++export_->clients;
+        export_->clients_changed();
         return true;
     }
     if (negotiation_->now() == nbd_negotiation::phase::ended) {
@@ -507,6 +508,7 @@ void nbd_session::end() {
     buffers_->cancel(waiter_);
     if (export_ != nullptr) {
         --export_->clients;
+        export_->clients_changed();
         export_ = nullptr;
     }
 }

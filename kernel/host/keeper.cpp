@@ -266,7 +266,7 @@ pid_t keeper::pid() const {
 
 void keeper::probe() {
     if (!state_->probed_at && state_->loop->now() >= state_->next_probe) {
-        state_->next_probe = state_->loop->now() + second;
+        state_->next_probe = state_->loop->now() + second / 2;
         state_->probed_at = state_->loop->now();
         call({"nothing", {}, {}, 0}, [this](const keeper_answer&) { state_->probed_at.reset(); });
     }

@@ -88,7 +88,7 @@ public:
     void stop();
 
     pid_t pid() const;
-    // Sends a probe, at most one a second and unless one is unanswered.
+    // Sends a probe, at most two a second and unless one is unanswered.
     void probe();
     instant silent_for() const;
     bool is_gone() const;

@@ -17,7 +17,12 @@ public:
     // Answer at once, from inside execute().
     bool answers_at_once = false;
 
-    snapshot look() const override { return state; }
+    mutable unsigned looks = 0;
+
+    snapshot look() const override {
+        ++looks;
+        return state;
+    }
     void execute(const request& what, on_reply done) override {
         if (answers_at_once) {
             done(reply{});

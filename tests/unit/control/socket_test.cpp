@@ -225,6 +225,27 @@ void what_was_answered_is_still_sent_when_the_engine_leaves(void**) {
     assert_int_equal(::access(at.path.c_str(), F_OK), -1);
 }
 
+void an_idle_engine_is_looked_at_less_and_less_until_a_change_is_expected(void**) {
+    fixture at;
+    client one(at);
+    one.greet();
+    request subscription;
+    subscription.what = command::events;
+    one.send(encode(subscription));
+    at.run();
+    const auto next_look_after = [&at] {
+        const host::instant began = at.loop->now();
+        for (const unsigned before = at.engine.looks; at.engine.looks == before;) {
+            at.loop->run_once(host::never);
+        }
+        return at.loop->now() - began;
+    };
+    next_look_after();
+    assert_true(next_look_after() >= 1500 * host::millisecond);
+    at.serving->expect_changes();
+    assert_true(next_look_after() < 4 * host::second); // it would have been 4.5 s
+}
+
 } // namespace
 
 int main() {
@@ -236,6 +257,7 @@ int main() {
         cmocka_unit_test(a_second_engine_for_the_same_resource_is_refused),
         cmocka_unit_test(a_socket_that_a_dead_engine_left_is_replaced),
         cmocka_unit_test(what_was_answered_is_still_sent_when_the_engine_leaves),
+        cmocka_unit_test(an_idle_engine_is_looked_at_less_and_less_until_a_change_is_expected),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
