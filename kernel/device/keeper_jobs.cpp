@@ -47,31 +47,12 @@ std::vector<std::string> arguments_from(const keeper_job& job, std::size_t first
     return all;
 }
 
-// Loop devices of engines that died together with their keepers, or with their containers. Each
-// still has its file, though nobody serves it, so that its number could not go to somebody else.
-void clear_leftovers(const keeper_job& job) {
-    for (const int loop : loops_in_use()) {
-        const std::string label = loop_label(loop);
-        // is_unserved() takes 10 ms, which is too long for the placeholders of hundreds of
-        // resources.
-        const bool may_be_unserved =
-            is_loop_label(label) &&
-            !(is_local_label(label) && (label.starts_with("lockstep:placeholder") ||
-                                        label.starts_with("lockstep:drbd-auto")));
-        if (is_label_of_the_dead(label) || (may_be_unserved && is_unserved(loop))) {
-            release_loop(loop, label, true);
-            retire_loop(loop);
-            job.log(host::log_severity::notice,
-                    label + ": released the loop device of a dead engine");
-        }
-    }
-}
-
 void make_names(keeper_job& job) {
     const std::string& directory = job.argument(0);
     const std::uint32_t minor = number(job.argument(1));
-    clear_leftovers(job);
-    remove_unused_loops();
+    for (const std::string& label : remove_abandoned_loops()) {
+        job.log(host::log_severity::notice, label + ": released the loop device of a dead engine");
+    }
     remove_abandoned_ublk(job);
     if (auto made = put_resting_node(directory, minor); !made) {
         return tell(job, made.error());

@@ -17,11 +17,14 @@
 #include <csignal>
 #include <cstdlib>
 #include <fstream>
+#include <functional>
 #include <memory>
+#include <random>
 #include <thread>
 
 #include "kernel/device/device_holders.hpp"
 #include "kernel/device/device_node.hpp"
+#include "kernel/device/loop_label.hpp"
 
 namespace lockstep::device {
 
@@ -95,17 +98,50 @@ int first_loop_number() {
     return last_loop_number() > first_own_loop ? first_own_loop : last_loop_number() / 2;
 }
 
-std::vector<int> loops_where(bool has_file) {
+std::vector<int> all_loops() {
     std::vector<int> numbers;
     const std::unique_ptr<DIR, int (*)(DIR*)> directory{::opendir("/sys/block"), ::closedir};
     while (const dirent* entry = directory != nullptr ? ::readdir(directory.get()) : nullptr) {
-        const std::string name = entry->d_name;
-        if (name.starts_with("loop") &&
-            (::access(("/sys/block/" + name + "/loop").c_str(), F_OK) == 0) == has_file) {
-            numbers.push_back(static_cast<int>(std::strtol(name.c_str() + 4, nullptr, 10)));
+        if (std::string_view(entry->d_name).starts_with("loop")) {
+            numbers.push_back(static_cast<int>(std::strtol(entry->d_name + 4, nullptr, 10)));
         }
     }
     return numbers;
+}
+
+bool has_file(int number) {
+    return ::access(("/sys/block/loop" + std::to_string(number) + "/loop").c_str(), F_OK) == 0;
+}
+
+// Each new minor searches, so a complete search would take quadratic time with many resources.
+// Other programs' devices have their own limit, so that they cannot hide ours.
+std::vector<int> loops_to_examine() {
+    constexpr std::size_t examined_max = 100;
+    std::vector<int> all = all_loops();
+    const auto low = std::partition(
+        all.begin(), all.end(), [first = first_loop_number()](int each) { return each >= first; });
+    std::minstd_rand random(std::random_device{}());
+    std::vector<int> chosen;
+    std::sample(all.begin(), low, std::back_inserter(chosen), examined_max, random);
+    std::sample(low, all.end(), std::back_inserter(chosen), examined_max, random);
+    return chosen;
+}
+
+// The device of an engine that died together with its keeper, or with its container, still has its
+// file, so that its number could not go to somebody else. Returns its label, if it was such a one.
+std::optional<std::string> release_if_abandoned(int number) {
+    std::string label = loop_label(number);
+    // is_unserved() starts a process, which takes too long for the placeholders of many resources.
+    const bool may_be_unserved =
+        is_loop_label(label) &&
+        !(is_local_label(label) &&
+          (label.starts_with("lockstep:placeholder") || label.starts_with("lockstep:drbd-auto")));
+    if (!is_label_of_the_dead(label) && !(may_be_unserved && is_unserved(number))) {
+        return std::nullopt;
+    }
+    release_loop(number, label, true);
+    retire_loop(number);
+    return label;
 }
 
 // A new device has had no I/O. Its setup may wait for its engine, and a removal would wait too.
@@ -155,6 +191,7 @@ result<loop_device> attach_loop(const loop_request& wanted) {
     for (int attempt = 0; attempt < attempts_max; ++attempt) {
         const int number = static_cast<int>(numbers.next(first_loop_number(), last_loop_number()));
         if (wanted.number_seed != 0) {
+            release_if_abandoned(number);
             retire_loop(number); // a forced demotion leaves it behind
         }
         if (::ioctl(control.get(), LOOP_CTL_ADD, number) < 0) {
@@ -195,19 +232,35 @@ result<loop_device> attach_loop(const loop_request& wanted) {
 }
 
 std::vector<int> loops_in_use() {
-    return loops_where(true);
+    std::vector<int> numbers = all_loops();
+    std::erase_if(numbers, std::not_fn(has_file));
+    return numbers;
 }
 
-void remove_unused_loops() {
-    // A removal is slow on a busy machine, and new-minor waits for this.
+std::vector<std::string> remove_abandoned_loops() {
+    std::vector<std::string> released;
+    std::vector<int> unused;
+    // A removal is slow on a busy machine, and drbdadm gives new-minor five seconds.
+    const auto give_up_at = std::chrono::steady_clock::now() + std::chrono::seconds(1);
+    for (const int number : loops_to_examine()) {
+        if (std::chrono::steady_clock::now() >= give_up_at) {
+            break;
+        }
+        if (!has_file(number)) {
+            unused.push_back(number);
+        } else if (auto label = release_if_abandoned(number)) {
+            released.push_back(*std::move(label));
+        }
+    }
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::milliseconds(100);
     const auto control = open_loop_control();
     const int first = first_loop_number();
-    for (const int number : loops_where(false)) {
+    for (const int number : unused) {
         if (number >= first && was_used(number) && std::chrono::steady_clock::now() < deadline) {
             ::ioctl(control.get(), LOOP_CTL_REMOVE, number);
         }
     }
+    return released;
 }
 
 std::optional<loop_device> find_loop(const std::string& label) {
@@ -281,13 +334,13 @@ bool is_unserved(int number) {
         const bool answered = !fd.valid() || get_status(fd.get(), info) || errno != ENOTCONN;
         ::_exit(answered ? 1 : 0);
     }
-    constexpr int turns_max = 50;
-    for (int turn = 0; asker > 0 && turn < turns_max; ++turn) {
+    using std::chrono::microseconds;
+    for (microseconds pause{250}; asker > 0 && pause <= microseconds{512'000}; pause *= 2) {
         int status = 0;
         if (::waitpid(asker, &status, WNOHANG) == asker) {
             return WIFEXITED(status) && WEXITSTATUS(status) == 0;
         }
-        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+        std::this_thread::sleep_for(pause / 2);
     }
     if (asker > 0) {
         ::kill(asker, SIGKILL);
