@@ -22,7 +22,12 @@ fuse_channel::fuse_channel(host::event_loop& loop, owned_fd fuse, std::string fi
                            const volume_properties& properties, volume_io& engine,
                            replica::buffer_pool& buffers, fuse_channel_owner& owner)
     : loop_(loop), fuse_(std::move(fuse)), owner_(&owner),
-      session_(std::move(file_name), properties, engine, buffers, *this) {
+      session_(std::move(file_name), properties, engine, buffers, *this),
+      copies_(loop, [this](std::uint32_t, bool) {
+          if (closing_) {
+              loop_.defer(turn_);
+          }
+      }) {
     ::fcntl(fuse_.get(), F_SETFL, ::fcntl(fuse_.get(), F_GETFL) | O_NONBLOCK);
     poll_.channel = this;
     poll_.done = [](host::completion& self, int result, unsigned) {
@@ -36,7 +41,7 @@ fuse_channel::fuse_channel(host::event_loop& loop, owned_fd fuse, std::string fi
 }
 
 fuse_channel::~fuse_channel() {
-    LOCKSTEP_CHECK(!poll_.pending && session_.idle());
+    LOCKSTEP_CHECK(!poll_.pending && session_.idle() && copies_.idle());
     loop_.remove(turn_);
 }
 
@@ -63,7 +68,7 @@ void fuse_channel::take_turn() {
     }
     if (closing_) {
         // A descriptor that is polled would only be closed when the poll ends.
-        if (!poll_.pending) {
+        if (!poll_.pending && copies_.idle()) {
             fuse_.reset();
             if (session_.idle()) {
                 closed_ = true;
@@ -110,6 +115,12 @@ bool fuse_channel::read_message() {
         readable_ = false;
     }
     return true;
+}
+
+void fuse_channel::send_read(const_byte_span header, request& read) {
+    if (!copies_.start(read, session_.idle(), {.fd = fuse_.get(), .header = header})) {
+        send(header, {read.buffer.data(), read.size});
+    }
 }
 
 void fuse_channel::send(const_byte_span header, const_byte_span body) {

@@ -7,6 +7,7 @@
 
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/device/fuse_session.hpp"
+#include "kernel/device/read_copies.hpp"
 #include "kernel/host/event_loop.hpp"
 
 namespace lockstep::device {
@@ -51,6 +52,7 @@ private:
     };
 
     void send(const_byte_span header, const_byte_span body) override;
+    void send_read(const_byte_span header, request& read) override;
     void wants_turn() override;
     void released() override;
     void take_turn();
@@ -60,6 +62,7 @@ private:
     owned_fd fuse_;
     fuse_channel_owner* owner_;
     fuse_session session_;
+    read_copies copies_;
     operation poll_;
     turn turn_;
     bool readable_ = true;

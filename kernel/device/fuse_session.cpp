@@ -36,6 +36,10 @@ const_byte_span bytes_of(const Body& body) {
     return std::as_bytes(std::span{&body, 1});
 }
 
+fuse_out_header reply_header(std::uint64_t unique, int error, std::size_t body_bytes) {
+    return {static_cast<std::uint32_t>(sizeof(fuse_out_header) + body_bytes), -error, unique};
+}
+
 fuse_attr attributes(std::uint64_t node, const volume_properties& volume) {
     fuse_attr attr = {};
     attr.ino = node;
@@ -455,7 +459,7 @@ void fuse_session::ended(slot& one, int error) {
     }
     if (!ended_) {
         if (error == 0 && one.op == operation::read) {
-            reply(one.unique, 0, {one.buffer.data(), one.size});
+            owner_->send_read(bytes_of(reply_header(one.unique, 0, one.size)), one);
         } else if (error == 0 && one.op == operation::write) {
             fuse_write_out out = {};
             out.size = one.size;
@@ -480,11 +484,7 @@ void fuse_session::reply(std::uint64_t unique, int error, const_byte_span body) 
     if (ended_) {
         return;
     }
-    fuse_out_header out = {};
-    out.len = static_cast<std::uint32_t>(sizeof out + body.size());
-    out.error = -error;
-    out.unique = unique;
-    owner_->send(bytes_of(out), body);
+    owner_->send(bytes_of(reply_header(unique, error, body.size())), body);
 }
 
 } // namespace lockstep::device

@@ -30,6 +30,10 @@ public:
     // One message for the kernel: header and body, to be written as a whole. Errors are not the
     // session's: they mean that the kernel no longer wants the answer.
     virtual void send(const_byte_span header, const_byte_span body) = 0;
+    // The same for the answer to a read. The owner may take its buffer, and send it later.
+    virtual void send_read(const_byte_span header, request& read) {
+        send(header, {read.buffer.data(), read.size});
+    }
     // Messages can be taken again.
     virtual void wants_turn() = 0;
     // The last file handle has been closed: the loop device no longer uses the file.

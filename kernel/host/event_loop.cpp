@@ -2,6 +2,7 @@
 
 #include <liburing.h>
 #include <sys/mman.h>
+#include <sys/sysinfo.h>
 #include <time.h>
 
 #include <algorithm>
@@ -42,6 +43,7 @@ struct event_loop::ring {
     io_uring uring = {};
     bool open = false;
     bool in_pass = false;
+    io_uring_sqe* last_started = nullptr;
     instant alarm_at = never;
     __kernel_timespec alarm_time = {};
 
@@ -64,9 +66,9 @@ struct event_loop::ring {
     }
 
     // A time limit on each wait would start and cancel a timer of the kernel each time. This one
-    // stays, and may wake the loop too early.
+    // stays, and may wake the loop up to a second too early.
     void wake_by(instant when) {
-        if (when >= alarm_at) {
+        if (when >= alarm_at && (when == never || when - alarm_at <= second)) {
             return;
         }
         // An absolute time would be wrong in a time namespace.
@@ -113,6 +115,9 @@ result<std::unique_ptr<event_loop>> event_loop::create(unsigned entries) {
     io_uring_ring_dontfork(&made->uring);
     // Spares each call the search for the descriptor; older kernels can't, and need not.
     [[maybe_unused]] const int registered = io_uring_register_ring_fd(&made->uring);
+    // The second limit is that of hand_to_worker(). Without it each copy would get its own thread.
+    unsigned workers[2] = {0, static_cast<unsigned>(std::clamp(::get_nprocs() - 1, 1, 4))};
+    io_uring_register_iowq_max_workers(&made->uring, workers);
     auto loop = std::unique_ptr<event_loop>(new event_loop(std::move(made)));
     return loop;
 }
@@ -133,7 +138,12 @@ event_loop::submission event_loop::start(completion& on) {
     LOCKSTEP_CHECK(!on.pending && on.done != nullptr);
     on.pending = true;
     ++pending_;
-    return submission{ring_->entry(), &on};
+    ring_->last_started = ring_->entry();
+    return submission{ring_->last_started, &on};
+}
+
+void event_loop::hand_to_worker() {
+    ring_->last_started->flags |= IOSQE_ASYNC;
 }
 
 void event_loop::read(completion& on, int fd, void* memory, std::size_t size,

@@ -137,6 +137,10 @@ public:
     // result: the events (POLLIN ...) that came. Once; or, multishot, until cancelled.
     void poll(completion& on, int fd, unsigned events, bool multishot = false);
 
+    // A worker thread of the kernel carries out the operation that was just started, and so makes
+    // its copy on another processor.
+    void hand_to_worker();
+
     // A command that the driver of that device defines, with at most 16 bytes, which are copied.
     void driver_command(completion& on, int fd, std::uint32_t command, const void* words,
                         std::size_t size);

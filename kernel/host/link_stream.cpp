@@ -14,6 +14,8 @@ namespace {
 
 // System calls of one wake-up, so that a fast peer does not starve disks and clients.
 constexpr int reads_in_a_row = 8;
+// The copy of so much takes far longer than waking a worker thread.
+constexpr std::size_t worker_bytes_min = std::size_t{512} << 10U;
 
 } // namespace
 
@@ -76,8 +78,8 @@ void link_stream::send_deferred(deferred& self) {
     static_cast<later&>(self).of.send_now();
 }
 
-// At once what the socket takes at once: the peer is at work before this loop has handed its next
-// operations to the kernel. The rest when there is room.
+// A small batch is sent at once, so the peer is at work before this loop has handed its next
+// operations to the kernel. The rest follows when the socket has room.
 void link_stream::send_now() {
     if (!running_ || lost_ || sending_.pending) {
         return;
@@ -86,13 +88,20 @@ void link_stream::send_now() {
     if (count == 0) {
         return;
     }
+    std::size_t bytes = 0;
     for (std::size_t i = 0; i < count; ++i) {
+        bytes += segments_[i].size;
         parts_[i] = {const_cast<std::byte*>(segments_[i].bytes), segments_[i].size};
     }
     header_ = {};
     header_.msg_iov = parts_.data();
     header_.msg_iovlen = count;
     const int more = cork_ && count == segments_max ? MSG_MORE : 0;
+    if (bytes >= worker_bytes_min) {
+        loop_.sendmsg(sending_, socket_.get(), &header_, more);
+        loop_.hand_to_worker();
+        return;
+    }
     const ssize_t took = ::sendmsg(socket_.get(), &header_, more | MSG_DONTWAIT | MSG_NOSIGNAL);
     if (took > 0) {
         user_.sent(which_, static_cast<std::size_t>(took));

@@ -1,4 +1,4 @@
-foreach(name IN ITEMS fuse_session loop_label nbd_listen nbd_negotiation nbd_session)
+foreach(name IN ITEMS fuse_session loop_label nbd_listen nbd_negotiation nbd_session read_copies)
   lockstep_test(device_${name}
     SOURCES ${name}_test.cpp
     DEPENDS kernel/device
