@@ -94,6 +94,11 @@ struct placement_rules {
     std::vector<std::string> apart{};
     std::vector<std::string> after{};
 
+    // The decision about the resource may depend on other resources.
+    bool are_joint() const {
+        return is_spread || !with.empty() || !apart.empty() || !after.empty();
+    }
+
     friend bool operator==(const placement_rules&, const placement_rules&) = default;
 };
 

@@ -15,7 +15,9 @@ void reports::configured(const node_set& members) {
 
 void reports::forget(node_id node) {
     for (auto& [name, nodes] : all_) {
-        nodes.erase(node);
+        if (const auto gone = nodes.extract(node); gone && gone.mapped().rules.are_joint()) {
+            --joint_entries_;
+        }
     }
     std::erase_if(all_, [](const auto& each) { return each.second.empty(); });
 }
@@ -30,7 +32,10 @@ void reports::received(node_id from, const arbiter::report& what) {
         awaited_.erase(from);
     }
     for (const arbiter::report::entry& each : what.resources) {
-        all_[each.resource][from] = each;
+        arbiter::report::entry& known = all_[each.resource][from];
+        joint_entries_ -= known.rules.are_joint() ? 1 : 0;
+        joint_entries_ += each.rules.are_joint() ? 1 : 0;
+        known = each;
     }
 }
 

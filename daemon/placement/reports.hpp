@@ -24,6 +24,7 @@ public:
     bool complete() const { return awaited_.empty(); }
     // By the nodes that serve the resource.
     const of_nodes& of(const std::string& resource) const;
+    bool has_joint_rules() const { return joint_entries_ != 0; }
     // It grows with each change.
     std::uint64_t revision() const { return revision_; }
 
@@ -34,6 +35,7 @@ private:
     node_set members_;
     node_set awaited_;
     std::map<std::string, of_nodes> all_;
+    std::size_t joint_entries_ = 0; // of all_
 };
 
 } // namespace lockstep::placement

@@ -27,6 +27,7 @@ void cluster_placement::set_own_rules(const std::string& resource,
 
 void cluster_placement::forget(const std::string& resource) {
     own_rules_.erase(resource);
+    alone_.erase(resource);
     ++rules_revision_;
 }
 
@@ -66,10 +67,14 @@ bool cluster_placement::is_partly_started(const placement::resource_input& resou
            std::ranges::any_of(resource.record.in_sync, is_starting);
 }
 
+cluster_placement::revision cluster_placement::present_revision() const {
+    return {book_.revision(), reports_.revision(), rules_revision_};
+}
+
 // Without a majority the last records count. Where only the fencing of a peer is missing for a
 // decision, some node has to want that.
 void cluster_placement::update() const {
-    const revision now{book_.revision(), reports_.revision(), rules_revision_};
+    const revision now = present_revision();
     if (std::exchange(planned_at_, now) == now) {
         return;
     }
@@ -79,9 +84,7 @@ void cluster_placement::update() const {
     is_joint_ = false;
     for (const auto& [name, record] : book_.state().resources) {
         if (!record.removed) {
-            const auto& rules = input_.resources.emplace_back(input_of(name, record)).rules;
-            is_joint_ |= rules.is_spread || !rules.with.empty() || !rules.apart.empty() ||
-                         !rules.after.empty();
+            is_joint_ |= input_.resources.emplace_back(input_of(name, record)).rules.are_joint();
         }
     }
     awaits_engines_ = std::ranges::any_of(
@@ -99,20 +102,39 @@ const placement::plan& cluster_placement::plan() const {
     return plan_;
 }
 
+const placement::decision& cluster_placement::decide_alone(const std::string& resource) const {
+    auto& [decided_at, decision] = alone_[resource];
+    if (const revision now = present_revision(); std::exchange(decided_at, now) != now) {
+        const placement::cluster_input input{
+            {input_of(resource, book_.state().resources.at(resource))},
+            book_.members(),
+            reports_.complete()};
+        decision = placement::plan_cluster(input).at(resource);
+    }
+    return decision;
+}
+
 const placement::decision& cluster_placement::of(const std::string& resource) const {
     static const placement::decision unknown;
+    if (!reports_.has_joint_rules()) {
+        const auto& records = book_.state().resources;
+        const auto found = records.find(resource);
+        return found == records.end() || found->second.removed ? unknown : decide_alone(resource);
+    }
     const auto found = plan().find(resource);
     return found != plan_.end() ? found->second : unknown;
 }
 
 bool cluster_placement::has_joint_decisions() const {
+    if (!reports_.has_joint_rules()) {
+        return false;
+    }
     update();
     return is_joint_;
 }
 
 bool cluster_placement::awaits_engines() const {
-    update();
-    return awaits_engines_;
+    return has_joint_decisions() && awaits_engines_;
 }
 
 bool cluster_placement::follows_relations() const {
@@ -121,8 +143,11 @@ bool cluster_placement::follows_relations() const {
 
 std::vector<std::string> cluster_placement::take_changes() {
     std::vector<std::string> changed;
-    if ((!has_joint_decisions() && taken_.empty()) ||
-        std::exchange(taken_at_, planned_at_) == planned_at_) {
+    if (!has_joint_decisions() && taken_.empty()) {
+        return changed;
+    }
+    update();
+    if (std::exchange(taken_at_, planned_at_) == planned_at_) {
         return changed;
     }
     const bool has_wait_ended =

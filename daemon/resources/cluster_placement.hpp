@@ -39,7 +39,9 @@ public:
 private:
     using revision = std::tuple<std::uint64_t, std::uint64_t, std::uint64_t>;
 
+    revision present_revision() const;
     void update() const;
+    const placement::decision& decide_alone(const std::string& resource) const;
     bool is_partly_started(const placement::resource_input& resource) const;
     placement::resource_input input_of(const std::string& name,
                                        const arbiter::resource_record& record) const;
@@ -55,6 +57,8 @@ private:
     mutable placement::plan plan_;
     mutable bool is_joint_ = false;
     mutable bool awaits_engines_ = false;
+    // Without joint rules a message costs the decision about its own resources, not the whole plan.
+    mutable std::map<std::string, std::pair<std::optional<revision>, placement::decision>> alone_;
 
     std::optional<revision> taken_at_;
     placement::plan taken_;

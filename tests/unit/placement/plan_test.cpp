@@ -327,6 +327,31 @@ void relations_hold_nothing_circles_and_whatever_can_run_does(void**) {
     }
 }
 
+void without_joint_rules_a_resource_is_placed_as_if_it_were_alone(void**) {
+    std::mt19937 random(11);
+    for (int round = 0; round < 200; ++round) {
+        cluster all(8);
+        for (std::size_t at = 0; at < all.resources.size(); ++at) {
+            resource_input& each = all.resources[at];
+            each.record.in_sync.erase(1 + random() % 6);
+            each.rules.moves_back = random() % 2 == 0;
+            for (replica& on_node : each.replicas) {
+                on_node.rank = random() % 2;
+                on_node.is_able = random() % 5 != 0;
+            }
+            if (const node_id node = random() % 4; node != 0) {
+                all.set_primary(at, node);
+            }
+        }
+        all.lose(1 + random() % 6);
+        const plan joint = plan_cluster(all);
+        for (const resource_input& each : all.resources) {
+            assert_true(plan_cluster({{each}, all.members, all.all_reported}).at(each.name) ==
+                        joint.at(each.name));
+        }
+    }
+}
+
 } // namespace
 
 int main() {
@@ -344,6 +369,7 @@ int main() {
         cmocka_unit_test(the_first_rival_leaves_room_for_one_with_a_single_node),
         cmocka_unit_test(rivals_that_both_run_are_parted_but_never_stopped),
         cmocka_unit_test(relations_hold_nothing_circles_and_whatever_can_run_does),
+        cmocka_unit_test(without_joint_rules_a_resource_is_placed_as_if_it_were_alone),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
