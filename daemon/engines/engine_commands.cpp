@@ -23,6 +23,8 @@ constexpr unsigned demotions_max = 20;
 constexpr std::chrono::milliseconds demote_again_after{250};
 // Of one drbdsetup: more of them would make use of no further processor.
 constexpr std::size_t together_max = 100;
+// With more resources than that, a command waits so long for others to share its program.
+constexpr std::chrono::milliseconds gather_time{100};
 // One engine that does not answer does not hold up the others for longer.
 constexpr std::chrono::seconds together_limit{5};
 
@@ -54,10 +56,10 @@ std::vector<std::string> words_for(command what) {
     return {};
 }
 
-std::vector<std::string> words_of_drbdsetup(const std::string& drbdsetup, command what,
-                                            const std::vector<std::string>& objects) {
+std::vector<std::string> words_of(const std::string& program, command what,
+                                  const std::vector<std::string>& objects) {
     std::vector<std::string> all = words_for(what);
-    all.insert(all.begin(), drbdsetup);
+    all.insert(all.begin(), program);
     all.insert(all.end(), objects.begin(), objects.end());
     // Only ours knows that. With any other one the engine asks its fence-peer.
     if (what == command::promote_alone) {
@@ -81,6 +83,15 @@ public:
           limit_(loop_, [this] { give_up(); }) {}
 
     void add(command what, on_end ended) {
+        // The arbiter repeats a connect every second. On a busy node these must not pile up.
+        if (what == command::connect && !waiting_.empty() && waiting_.back().first == what) {
+            on_end& earlier = waiting_.back().second;
+            earlier = [first = std::move(earlier), second = std::move(ended)](const auto& how) {
+                first(how);
+                second(how);
+            };
+            return;
+        }
         waiting_.emplace_back(what, std::move(ended));
         go_on();
     }
@@ -129,6 +140,8 @@ void engine_commands::queue::begin() {
         finish({0, false, {}});
     } else if (const auto known = object()) {
         of_.gather(what_, {this, *known});
+    } else if (what_ == command::connect) {
+        of_.gather(what_, {this, resource_});
     } else {
         start();
     }
@@ -147,13 +160,12 @@ std::optional<std::string> engine_commands::queue::object() const {
 std::vector<std::string> engine_commands::queue::words() {
     if (isolated_) {
         without_drbdadm_ = false;
-        return words_of_drbdsetup(settings_.drbdsetup, what_,
-                                  {resource_, std::to_string(*isolated_)});
+        return words_of(settings_.drbdsetup, what_, {resource_, std::to_string(*isolated_)});
     }
     const auto direct = tries_ == 0 || is_for_drbdsetup(what_) ? object() : std::nullopt;
     without_drbdadm_ = direct.has_value() && !is_for_drbdsetup(what_);
     if (direct) {
-        return words_of_drbdsetup(settings_.drbdsetup, what_, {*direct});
+        return words_of(settings_.drbdsetup, what_, {*direct});
     }
     std::vector<std::string> all = words_for(what_);
     all.insert(all.begin(), settings_.drbdadm);
@@ -214,12 +226,17 @@ struct engine_commands::joint_run {
 void engine_commands::gather(command what, member joined) {
     gathered_[what].push_back(std::move(joined));
     if (!begin_gathered_.is_set()) {
-        begin_gathered_.set({});
+        begin_gathered_.set(queues_.size() > together_max ? gather_time : decltype(gather_time){});
     }
 }
 
 void engine_commands::begin_gathered() {
     for (auto& [what, all] : std::exchange(gathered_, {})) {
+        // Nothing urgent waits for a connect, so the next drbdadm takes all that are due by then.
+        if (what == command::connect && is_connecting_) {
+            gathered_[what] = std::move(all);
+            continue;
+        }
         for (auto from = all.begin(); from != all.end();) {
             const auto left = static_cast<std::size_t>(all.end() - from);
             const auto to = from + static_cast<std::ptrdiff_t>(std::min(left, together_max));
@@ -242,7 +259,13 @@ void engine_commands::run_together(command what, std::vector<member> members) {
     }
     joint_runs_.push_back({std::move(members), nullptr});
     const auto run = std::prev(joint_runs_.end());
-    const auto ended = [this, run](const daemon::child_end& end) {
+    const bool is_connect = what == command::connect;
+    is_connecting_ |= is_connect;
+    const auto ended = [this, run, is_connect](const daemon::child_end& end) {
+        if (is_connect) {
+            is_connecting_ = false;
+            begin_gathered_.set({});
+        }
         const joint_run joint = std::move(*run);
         joint_runs_.erase(run);
         for (const member& each : joint.members) {
@@ -255,10 +278,14 @@ void engine_commands::run_together(command what, std::vector<member> members) {
     };
     daemon::child_process::hooks calls;
     calls.ended = ended;
+    // drbdadm runs drbdsetup for one connection after the other.
     run->child = std::make_unique<daemon::child_process>(
         loop_,
         daemon::program{
-            words_of_drbdsetup(settings_.drbdsetup, what, objects), {}, {}, together_limit},
+            words_of(is_connect ? settings_.drbdadm : settings_.drbdsetup, what, objects),
+            {},
+            {},
+            together_limit * (is_connect ? 6 : 1)},
         std::move(calls));
 }
 

@@ -2,7 +2,8 @@
 // resources beside each other. Nobody waits for them.
 //
 // With a node all its resources are to be promoted at once, and a process costs more than what it
-// is told to do: where drbdsetup is ours, one does for many.
+// is told to do: where drbdsetup is ours, one does for many. So does one drbdadm for `connect`,
+// because it reads the whole configuration each time.
 #pragma once
 
 #include <cstdint>
@@ -86,6 +87,7 @@ private:
     std::map<std::string, std::unique_ptr<queue>> queues_; // of each resource that had a command
     std::map<command, std::vector<member>> gathered_;      // due at once
     std::list<joint_run> joint_runs_;
+    bool is_connecting_ = false; // one of them is drbdadm connect
     daemon::loop_timer begin_gathered_;
 };
 

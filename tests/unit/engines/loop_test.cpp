@@ -299,6 +299,17 @@ void nobody_hears_of_what_is_destroyed(void**) {
     here.run(2);
 }
 
+void one_drbdadm_connects_many_and_repetitions_do_not_pile_up(void**) {
+    stage here;
+    engine_commands commands(here.loop, {here.script(R"(echo "$*" >>$here/all)"), 20 * second});
+    for (const char* each : {"r1", "r2", "r1", "r1"}) {
+        commands.run(each, command::connect, here.noting(each));
+    }
+    here.run(4);
+    const std::string all = here.contents("all");
+    assert_true(all == "connect r1 r2\n" || all == "connect r2 r1\n");
+}
+
 } // namespace
 
 int main() {
@@ -314,6 +325,7 @@ int main() {
         cmocka_unit_test(a_role_is_changed_without_drbdadm_where_the_minor_is_known),
         cmocka_unit_test(one_program_does_what_is_due_for_many),
         cmocka_unit_test(nobody_hears_of_what_is_destroyed),
+        cmocka_unit_test(one_drbdadm_connects_many_and_repetitions_do_not_pile_up),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
