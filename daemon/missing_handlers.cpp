@@ -61,7 +61,8 @@ void missing_handlers::call_later(const std::string& handler, const std::string&
                                   const std::string& peer) {
     due_[handler].emplace(resource, peer);
     if (!call_.is_set()) {
-        call_.set(call_after);
+        // Each round reads the whole configuration.
+        call_.set(call_after * static_cast<int>(1 + resources_.size() / 100));
     }
 }
 

@@ -305,20 +305,28 @@ void node_daemon::changed() {
     if (std::exchange(is_change_queued_, true)) {
         return;
     }
-    deferred_.add([this] {
-        is_change_queued_ = false;
-        // A report in the oldest format would lack the rules of the placement.
-        const bool can_report = group_.is_member() && arbiter_.book().knows_format();
-        if (const auto news = can_report ? resources_.news() : std::nullopt) {
-            group_.broadcast(*news);
-        }
-        for (const supervision::failover& each : notes_.time_failovers(supervisor_)) {
-            notifier_.failed_over(each);
-        }
-        notifier_.verdicts_may_differ();
-        wishes_.look();
-        requests_.look();
-    });
+    // Each pass visits all resources, so with many of them it takes more changes at once.
+    constexpr std::chrono::milliseconds delay_per_hundred{5};
+    if (const auto hundreds = static_cast<int>(resources_.all().size() / 100); hundreds != 0) {
+        pass_on_later_.set(hundreds * delay_per_hundred);
+    } else {
+        deferred_.add([this] { pass_on_changes(); });
+    }
+}
+
+void node_daemon::pass_on_changes() {
+    is_change_queued_ = false;
+    // A report in the oldest format would lack the rules of the placement.
+    const bool can_report = group_.is_member() && arbiter_.book().knows_format();
+    if (const auto news = can_report ? resources_.news() : std::nullopt) {
+        group_.broadcast(*news);
+    }
+    for (const supervision::failover& each : notes_.time_failovers(supervisor_)) {
+        notifier_.failed_over(each);
+    }
+    notifier_.verdicts_may_differ();
+    wishes_.look();
+    requests_.look();
 }
 
 void node_daemon::look_at_all() {

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "daemon/control/server.hpp"
+#include "daemon/loop/timer.hpp"
 #include "daemon/node/arbiter_host.hpp"
 #include "daemon/node/corosync_listener.hpp"
 #include "daemon/node/engine_listener.hpp"
@@ -61,6 +62,7 @@ private:
     void follow_maintenance(const std::string& resource);
     // Something has changed that other daemons are told, or that a request waits for.
     void changed();
+    void pass_on_changes();
     void look_at_all();
     std::string status() const;
 
@@ -71,6 +73,7 @@ private:
     deferred_calls deferred_;
     const node_environment env_;
     bool is_change_queued_ = false;
+    loop_timer pass_on_later_{env_.loop, [this] { pass_on_changes(); }};
 
     // A part's constructor uses only the parts above it.
     group_link group_;

@@ -16,6 +16,20 @@ struct arbiter::seat final : resource_ports {
         }
     }
 
+    ~seat() override { move_deadline(never); }
+    seat(const seat&) = delete;
+    seat& operator=(const seat&) = delete;
+
+    void move_deadline(instant when) {
+        if (wakes != never) {
+            of.deadlines_.erase(of.deadlines_.find(wakes));
+        }
+        if (when != never) {
+            of.deadlines_.insert(when);
+        }
+        wakes = when;
+    }
+
     const resource_record* record() const override { return of.book_.committed_resource(name); }
     const node_set& members() const override { return of.book_.members(); }
     bool propose(const change& what) override { return of.book_.propose(name, what); }
@@ -27,7 +41,7 @@ struct arbiter::seat final : resource_ports {
     }
     void fence(node_id node) override { of.ask_to_fence(node); }
     void keep_dropped(bool dropped) override { of.ports_.keep_dropped(name, dropped); }
-    void set_timer(instant when) override { wakes = when; }
+    void set_timer(instant when) override { move_deadline(when); }
     instant now() const override { return of.ports_.now(); }
 
     arbiter& of;
@@ -195,13 +209,15 @@ void arbiter::ask_to_fence(node_id node) {
 // Where half of the votes are here, the others decide by being off: asked for only when something
 // cannot go on without.
 void arbiter::fence_to_decide() {
-    const bool wanted = std::any_of(seats_.begin(), seats_.end(), [](const auto& each) {
-        return each.second->device && each.second->pair && each.second->pair->wants_majority();
-    });
+    const node_set absent = book_.off_to_decide();
+    const bool wanted =
+        !absent.empty() && std::any_of(seats_.begin(), seats_.end(), [](const auto& each) {
+            return each.second->device && each.second->pair && each.second->pair->wants_majority();
+        });
     if (!wanted) {
         return;
     }
-    for (const node_id each : book_.off_to_decide()) {
+    for (const node_id each : absent) {
         if (!off_.contains(each)) {
             ask_to_fence(each);
         }
@@ -227,10 +243,7 @@ void arbiter::tell_fenced(node_id node, bool done) {
 // --- time ---
 
 void arbiter::set_timers() {
-    wakes_ = never;
-    for (const auto& [name, each] : seats_) {
-        wakes_ = std::min(wakes_, each->wakes);
-    }
+    wakes_ = deadlines_.empty() ? never : *deadlines_.begin();
     ports_.set_timer(wakes_);
 }
 
@@ -248,7 +261,7 @@ void arbiter::look_at_clock() {
         if (each->pair) {
             each->pair->stood_still(missed);
         }
-        each->wakes = each->wakes == never ? never : std::max(each->wakes, now);
+        each->move_deadline(std::max(each->wakes, now));
     }
 }
 

@@ -105,6 +105,7 @@ private:
     void set_timers();
 
     arbiter_ports& ports_;
+    std::multiset<instant> deadlines_; // of the seats that have one
     std::map<std::string, std::unique_ptr<seat>> seats_;
     bool moved_ = false;
     std::set<std::string> committed_;
