@@ -61,8 +61,7 @@ std::optional<std::string> fence_peer_problem(const config::resource& resource) 
 
 } // namespace
 
-const std::vector<supervision::fault>& configuration_watch::poll(std::set<std::string> resources,
-                                                                 arbiter::instant now) {
+void configuration_watch::poll(std::set<std::string> resources, arbiter::instant now) {
     const auto look = [file = file_, known = known_, resources = std::move(resources), now] {
         std::set<std::string> running = resources;
         std::erase_if(running, [](const std::string& each) { return !drbdadm::may_be_up(each); });
@@ -77,7 +76,6 @@ const std::vector<supervision::fault>& configuration_watch::poll(std::set<std::s
     if (!reading_.is_running()) { // if it cannot start, the next poll tries again
         reading_.run(look, [this](findings found) { known_ = std::move(found); });
     }
-    return known_.faults;
 }
 
 std::string stamps_of(const std::set<std::string>& paths) {

@@ -19,10 +19,10 @@ public:
     configuration_watch(qb_loop_t* loop, std::string file)
         : file_(std::move(file)), known_{.paths = {file_}}, reading_(loop) {}
 
-    // Returns what earlier calls have found, and looks again in the background. It parses the files
-    // only after a change, and otherwise at long intervals.
-    const std::vector<supervision::fault>& poll(std::set<std::string> resources,
-                                                arbiter::instant now);
+    // Looks again in the background. It parses the files only after a change, and otherwise at long
+    // intervals.
+    void poll(std::set<std::string> resources, arbiter::instant now);
+    const std::vector<supervision::fault>& faults() const { return known_.faults; }
 
 private:
     struct findings {

@@ -16,8 +16,8 @@ using supervision::node_health;
 
 constexpr arbiter::instant tick_interval = supervision::heartbeat_interval / 2;
 constexpr std::size_t ticks_per_round = 4;
-// With many resources a round takes longer, so that probing costs a bounded share of a CPU.
-constexpr std::size_t engines_per_tick = 25;
+// Further engines take turns, so that probing costs a bounded share of a CPU.
+constexpr std::size_t engines_per_round = 100;
 // This follows corosync's own detection.
 constexpr arbiter::instant unreachable_after = 4 * tick_interval;
 // By then a lost node or a hung engine is known, if that is why a connection has ended.
@@ -74,8 +74,12 @@ void add_placement_warnings(const local_resource& resource, const cluster_placem
 }
 
 void log_changes(const node_health& before, const node_health& after) {
+    std::map<std::string_view, std::vector<supervision::fault>> known; // by resource
+    for (const supervision::fault& each : before.faults) {
+        known[each.resource].push_back(each);
+    }
     for (const supervision::fault& each : after.faults) {
-        if (std::ranges::count(before.faults, each) == 0) {
+        if (std::ranges::count(known[each.resource], each) == 0) {
             log_error(fmt::format(
                 "{}{} {}: {}. {}", each.resource.empty() ? "" : "resource " + each.resource + ": ",
                 each.part, each.level == supervision::severity::failed ? "fault" : "warning",
@@ -154,21 +158,27 @@ void node_supervisor::tick() {
         use_.group.beat();
     }
     probe_absent_nodes();
-    const std::size_t round = std::max(ticks_per_round, watches_.size() / engines_per_tick);
-    if (ticks_ % round == 0) {
-        for (auto& [name, watch] : watches_) {
-            watch.ask(round * tick_interval);
-        }
-    } else if (ticks_ % round == 1) {
-        examine_resources();
-        takeovers_.poll();
-        examine_node();
-        fence_stuck_nodes();
-        time_replication_faults();
-        publish();
-        remember_faults();
+    if (ticks_ % ticks_per_round == 0) {
+        ask_engines();
+    } else if (ticks_ % ticks_per_round == 1) {
+        examine();
     } else if (!is_told_) {
         is_told_ = use_.broadcast(health_.at(node().self));
+    }
+}
+
+// The report of the health names every resource, so it waits until all have had their turn.
+void node_supervisor::examine() {
+    examine_resources();
+    takeovers_.poll();
+    const auto before = node_faults_;
+    examine_node();
+    fence_stuck_nodes();
+    pass_on_probes();
+    if (next_turn_ == 0 || node_faults_ != before) {
+        time_replication_faults();
+        report_health();
+        remember_faults();
     }
 }
 
@@ -210,28 +220,50 @@ void node_supervisor::probe_absent_nodes() {
     }
 }
 
-bool node_supervisor::disk_hangs_elsewhere(const std::string& resource) const {
-    return std::ranges::any_of(health_, [&](const auto& entry) {
-        return entry.first != node().self &&
-               node().arbiter.book().members().contains(entry.first) &&
-               std::ranges::any_of(entry.second.faults, [&](const supervision::fault& each) {
-                   return each.part == "disk" && each.resource == resource &&
-                          each.text.ends_with(supervision::hung_disk_words);
-               });
-    });
+std::set<std::string> node_supervisor::disks_that_hang_elsewhere() const {
+    std::set<std::string> resources;
+    for (const auto& [id, health] : health_) {
+        if (id == node().self || !node().arbiter.book().members().contains(id)) {
+            continue;
+        }
+        for (const supervision::fault& each : health.faults) {
+            if (each.part == "disk" && each.text.ends_with(supervision::hung_disk_words)) {
+                resources.insert(each.resource);
+            }
+        }
+    }
+    return resources;
+}
+
+// A suspect engine does not wait for its turn, so its deadlines hold with any number of resources.
+void node_supervisor::ask_engines() {
+    const std::size_t first = next_turn_;
+    next_turn_ = first + engines_per_round < watches_.size() ? first + engines_per_round : 0;
+    asked_.clear();
+    std::size_t index = 0;
+    for (auto& [name, watch] : watches_) {
+        if ((index >= first && index < first + engines_per_round) || watch.is_suspect()) {
+            watch.ask(ticks_per_round * tick_interval);
+            asked_.insert(name);
+        }
+        ++index;
+    }
 }
 
 void node_supervisor::examine_resources() {
     std::erase_if(watches_,
                   [this](const auto& each) { return !use_.resources.all().contains(each.first); });
+    const std::set<std::string> hung_elsewhere = disks_that_hang_elsewhere();
     bool wants_reload = false;
     probes::network_watch::addresses peers;
     for (const auto& [name, resource] : use_.resources.all()) {
-        probes::resource_watch& watch =
-            watches_.try_emplace(name, loop_, name, use_.drbdadm, node().ports, pacemaker_)
-                .first->second;
-        watch.examine(*resource, {.fence_handler_waits = use_.fence_handler_waits(name),
-                                  .peer_disk_hangs = disk_hangs_elsewhere(name)});
+        const auto [entry, is_new] = watches_.try_emplace(name, loop_, engine_sockets_, name,
+                                                          use_.drbdadm, node().ports, pacemaker_);
+        probes::resource_watch& watch = entry->second;
+        if (is_new || asked_.contains(name)) {
+            watch.examine(*resource, {.fence_handler_waits = use_.fence_handler_waits(name),
+                                      .peer_disk_hangs = hung_elsewhere.contains(name)});
+        }
         wants_reload |= watch.take_reload_request();
         peers.insert(watch.peer_addresses().begin(), watch.peer_addresses().end());
         if (resource->escalated() >= escalation::watchdog && watchdog_.starve()) {
@@ -286,12 +318,14 @@ void node_supervisor::examine_node() {
                  "Check its address and password; lockstep status there shows the error"});
         }
     }
-    std::set<std::string> served;
-    for (const auto& [name, resource] : use_.resources.all()) {
-        served.insert(name);
+    if (next_turn_ == 0) {
+        std::set<std::string> served;
+        for (const auto& [name, resource] : use_.resources.all()) {
+            served.insert(name);
+        }
+        configuration_.poll(std::move(served), node().ports.now());
     }
-    std::ranges::copy(configuration_.poll(std::move(served), node().ports.now()),
-                      std::back_inserter(node_faults_));
+    std::ranges::copy(configuration_.faults(), std::back_inserter(node_faults_));
     feed_watchdog();
 }
 
@@ -450,6 +484,11 @@ node_health node_supervisor::own_health() const {
 }
 
 void node_supervisor::publish() {
+    pass_on_probes();
+    report_health();
+}
+
+void node_supervisor::pass_on_probes() {
     for (const auto& [name, resource] : use_.resources.all()) {
         const auto watch = watches_.find(name);
         probed_facts facts{watch != watches_.end() ? watch->second.found().obstacle : "",
@@ -464,6 +503,9 @@ void node_supervisor::publish() {
         }
         resource->probed(facts);
     }
+}
+
+void node_supervisor::report_health() {
     node_health& own = health_[node().self];
     const node_health before = std::exchange(own, own_health());
     if (before != own || !is_told_) {

@@ -86,7 +86,11 @@ private:
     std::vector<supervision::node_fault> present_faults() const;
     void remember_faults();
     void time_replication_faults();
+    void ask_engines();
+    void examine();
     void examine_resources();
+    void pass_on_probes();
+    void report_health();
     void examine_node();
     std::string question_for_pacemaker() const;
     void forecasts_changed();
@@ -94,7 +98,7 @@ private:
     void feed_watchdog();
     void fence_stuck_nodes();
     supervision::node_health own_health() const;
-    bool disk_hangs_elsewhere(const std::string& resource) const;
+    std::set<std::string> disks_that_hang_elsewhere() const;
     const node_situation& node() const { return use_.resources.node(); }
 
     qb_loop_t* const loop_;
@@ -102,7 +106,10 @@ private:
     probes::pacemaker_probe pacemaker_;
     probes::takeover_probe takeovers_;
     std::set<std::string> fenceable_by_pacemaker_;
+    descriptor_set engine_sockets_{loop_};
     std::map<std::string, probes::resource_watch> watches_;
+    std::set<std::string> asked_; // in this round
+    std::size_t next_turn_ = 0;   // the index in watches_ at which the next round begins
     std::map<node_id, other_node> others_;
     probes::directory_probe directory_;
     probes::crash_loop crash_loop_;

@@ -202,15 +202,13 @@ result<std::optional<control::server_message>> engine_client::take_arrived() {
     return result<std::optional<control::server_message>>(tl::in_place, std::move(*message));
 }
 
-result<std::optional<control::server_message>> engine_client::take_available() {
+result<> engine_client::read_available() {
     const result<> filled = fill(now_ms());
-    if (!filled && filled.error().code == error_timed_out) {
-        return std::optional<control::server_message>();
-    }
-    if (!filled) {
-        return tl::unexpected<error>(filled.error());
-    }
-    return take_arrived();
+    return !filled && filled.error().code == error_timed_out ? result<>{} : filled;
+}
+
+result<std::optional<control::server_message>> engine_client::take_available() {
+    return read_available().and_then([this] { return take_arrived(); });
 }
 
 result<control::server_message> engine_client::receive(std::int64_t deadline_ms) {

@@ -60,6 +60,9 @@ public:
     result<std::optional<control::server_message>> take_arrived();
     // Reads what the socket has, without waiting; then as take_arrived().
     result<std::optional<control::server_message>> take_available();
+    // The parts of these two, for a caller that decodes only what it needs.
+    std::optional<std::string> take_arrived_line() { return input_.next_line(); }
+    result<> read_available();
 
     // Asks and waits for the answer; events that come in between are dropped. With `pending` the
     // engine is asked within two seconds what it waits for, and again as long as it takes: each new

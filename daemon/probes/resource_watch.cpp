@@ -19,10 +19,11 @@ constexpr const char* see_log =
 // `drbdadm up` and `adjust` take several steps.
 constexpr unsigned mismatches_before_reload = 2;
 
-resource_watch::resource_watch(qb_loop_t* loop, const std::string& resource, std::string drbdadm,
+resource_watch::resource_watch(qb_loop_t* loop, daemon::descriptor_set& sockets,
+                               const std::string& resource, std::string drbdadm,
                                daemon::node_ports& ports, pacemaker_probe& pacemaker)
     : resource_(resource), drbdadm_(std::move(drbdadm)), ports_(ports), pacemaker_(pacemaker),
-      engine_(loop, resource), supervisor_(resource), attach_(loop) {}
+      engine_(sockets, resource), supervisor_(resource), attach_(loop) {}
 
 void resource_watch::examine(const daemon::local_resource& resource,
                              supervision::engine_context context) {

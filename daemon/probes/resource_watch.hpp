@@ -17,10 +17,11 @@ namespace lockstep::probes {
 
 class resource_watch {
 public:
-    resource_watch(qb_loop_t* loop, const std::string& resource, std::string drbdadm,
-                   daemon::node_ports& ports, pacemaker_probe& pacemaker);
+    resource_watch(qb_loop_t* loop, daemon::descriptor_set& sockets, const std::string& resource,
+                   std::string drbdadm, daemon::node_ports& ports, pacemaker_probe& pacemaker);
 
     void ask(arbiter::instant interval) { engine_.ask(interval); }
+    bool is_suspect() const { return engine_.is_suspect(); }
     // `context` brings what the resource does not know.
     void examine(const daemon::local_resource& resource, supervision::engine_context context);
 

@@ -87,18 +87,21 @@ const daemon::local_resource* takeover_probe::next_due() const {
 }
 
 void takeover_probe::poll() {
+    // The search counts towards the pause, because with many resources it takes the longest.
+    arbiter::instant began = now();
     std::erase_if(findings_, [this](const auto& each) {
         const auto found = resources_.all().find(each.first);
         return found == resources_.all().end() || found->second->is_serving();
     });
     while (const daemon::local_resource* const resource = running_ ? nullptr : next_due()) {
         const auto steps = steps_of(*resource);
-        running_ = {resource->name(), {{steps.begin(), steps.end()}, {}}, 0, now()};
+        running_ = {resource->name(), {{steps.begin(), steps.end()}, {}}, 0, began};
         if (std::string obstacle = obstacle_of_front_end(front_end_of_(resource->name()));
             !obstacle.empty()) {
             running_->so_far.obstacles.push_back(std::move(obstacle));
         }
         go_on();
+        began = now();
     }
 }
 

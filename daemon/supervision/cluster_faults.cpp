@@ -27,15 +27,13 @@ static fault why_absent(node_id node, const cluster_evidence& seen) {
                        "Check its power and its network"};
 }
 
+using failed_engines = std::set<std::pair<node_id, std::string>>;
+
 static void add_replication_faults(const std::string& resource, const cluster_evidence& seen,
-                                   std::vector<node_fault>& all) {
+                                   const failed_engines& failed, std::vector<node_fault>& all) {
     node_set working;
     for (const auto& [node, said] : seen.node.reports.of(resource)) {
-        const bool is_faulty = std::ranges::any_of(all, [&, id = node](const node_fault& each) {
-            return each.node == id && each.what.part == "engine" &&
-                   each.what.resource == resource && each.what.level == severity::failed;
-        });
-        if (said.running && !is_faulty) {
+        if (said.running && !failed.contains({node, resource})) {
             working.insert(node);
         }
     }
@@ -62,12 +60,16 @@ std::vector<node_fault> cluster_faults(const cluster_evidence& seen) {
     const arbiter::ledger& book = seen.node.arbiter.book();
     const node_health& own = seen.health.at(seen.node.self);
     std::vector<node_fault> all;
+    failed_engines failed;
     for (const auto& [node, health] : seen.health) {
         if (node != seen.node.self && !book.members().contains(node)) {
             continue;
         }
         for (const fault& each : health.faults) {
             all.push_back({node, each});
+            if (each.part == "engine" && each.level == severity::failed) {
+                failed.emplace(node, each.resource);
+            }
         }
         for (const auto& [resource, digest] : health.settings) {
             if (const auto ours = own.settings.find(resource);
@@ -88,7 +90,7 @@ std::vector<node_fault> cluster_faults(const cluster_evidence& seen) {
         }
     }
     for (const auto& [resource, record] : book.state().resources) {
-        add_replication_faults(resource, seen, all);
+        add_replication_faults(resource, seen, failed, all);
     }
     return all;
 }
