@@ -34,7 +34,7 @@ def detach_loops_of(namespace):
     """Those that engines made there: they outlive them. A power cut would have taken them along."""
     for loop, label in loop_devices():
         parts = label.lstrip("/").split(":")
-        if parts[0] == "lockstep" and len(parts) > 2 and parts[2] == str(namespace):
+        if parts[0] == "lockstep" and len(parts) > 2 and parts[2].removeprefix("kept-") == str(namespace):
             quietly("losetup", "--detach", loop)
 
 
