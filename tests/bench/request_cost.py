@@ -9,7 +9,7 @@ import sys
 from functools import partial
 
 from large_volumes import depth, in_turns, in_sync
-from servers import BareMirror, cpu_us
+from servers import BareMirror, cpu_us, main_thread_us
 
 # The load, and the goal for its ratio.
 LOADS = {"write of 4 KiB": ("randwrite", "4k", 3), "write of 1 MiB": ("randwrite", "1M", 5),
@@ -38,12 +38,12 @@ def timed(bench):
 
 
 def us_for_a_request(bench, path, engine, kind, block):
-    """Of the machine, and of that process. The start of fio is measured and subtracted."""
+    """Of the machine, of that process, and of its main thread. The start of fio is measured and subtracted."""
     first = machine_us()
     load(path, kind, block, "--number_ios=1")
-    second, own = machine_us(), cpu_us(engine)
+    second, own, main = machine_us(), cpu_us(engine), main_thread_us(engine)
     count, _ = load(path, kind, block, *timed(bench))
-    return (machine_us() - second - (second - first)) / count, (cpu_us(engine) - own) / count
+    return [each / count for each in (machine_us() - second - (second - first), cpu_us(engine) - own, main_thread_us(engine) - main)]
 
 
 def counts(bench, what, hosts, kind, block):
@@ -80,6 +80,7 @@ def requests(bench):
         for name in list(candidates)[2:]:
             bench.row(f"{what}, the Primary's engine", seen["pair"][1], "us", f"that of the {name}", seen[name][1],
                       0.7 if (name, what) == ("released", "write of 4 KiB") else None, below=True)
+            bench.row(f"{what}, its main thread", seen["pair"][2], "us", f"that of the {name}", seen[name][2], None, below=True)
         counts(bench, what, hosts, kind, block)
     bare.stop()
     for each in hosts + earlier:

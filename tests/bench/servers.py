@@ -41,6 +41,11 @@ def cpu_us(pid):
     return total / 1000
 
 
+def main_thread_us(pid):
+    with open(f"/proc/{pid}/schedstat", encoding="ascii") as file:
+        return int(file.read().split()[0]) / 1000
+
+
 class Engine:
     """One engine on a plain file; two of them make a pair on the loopback. `data` bytes of the
     device are written at the start, the rest of `size` is a hole."""

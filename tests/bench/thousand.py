@@ -91,7 +91,7 @@ class Fleet(Daemons):
 
 
 def measured(bench, count):
-    disks.LOOP_NODES = 7 * count
+    usual, disks.LOOP_NODES = disks.LOOP_NODES, 7 * count
     with CorosyncCluster("thousand", bench.stage, ("alpha", "beta", "gamma"), real_time=True) as cluster:
         for node in cluster.nodes:
             for index in range(count):
@@ -103,6 +103,8 @@ def measured(bench, count):
         bench.row(f"{count} resources, idle", percent, "%", "5 % of a processor", 5, 1.0, below=True)
         yield "memory", "MiB", mib
         yield "failover", "s", fleet.seconds_to_fail_over()
+    disks.LOOP_NODES = usual
+    disks.remove_loop_devices(range(usual, 7 * count))
 
 
 def thousand(bench):

@@ -17,6 +17,7 @@ from harness.machine.machines import Machine
 from harness.package import make_package
 
 from large_volumes import spread
+from request_cost import LOADS
 from servers import built
 
 KERNEL, UBLK, LOOP, BARE = "the in-kernel DRBD", "ublk", "loop", "bare mirror"
@@ -205,6 +206,25 @@ def machine(bench) -> None:
             in_turns(pair, [KERNEL, UBLK], f"{words} --iodepth=32", 20)  # fills the activity logs, and sets the marks
             rows(bench, f"spread writes, depth {depth}",
                  in_turns(pair, [UBLK, KERNEL, BARE], f"{words} --iodepth={depth}", turns_of(bench)), "iops", 2)
+
+
+def ublk_counts(bench) -> None:
+    """The emulation distorts times, but not the number of calls in a batch of a given size."""
+    with guests(bench) as pair:
+        create(pair, UBLK, "r")
+        pair.alpha.run("drbdsetup new-current-uuid 0 --clear-bitmap && drbdsetup primary 0 && mount -t tracefs none /mnt")
+        for what, (kind, block, _) in LOADS.items():
+            requests = 2000 if block == "4k" else 100
+            calls, switches = map(int, pair.alpha.run(f"""engine=$(pgrep -ox lockstep-engine)
+                switches() {{ awk '/^voluntary_ctxt/ {{print $2}}' /proc/$engine/status; }}
+                cd /mnt; echo 8192 >buffer_size_kb; echo $engine >set_event_pid; echo >trace; before=$(switches)
+                echo 1 >events/raw_syscalls/sys_enter/enable
+                fio --thread --name=job --filename=/dev/drbd0 --direct=1 --ioengine=libaio --iodepth=32 --rw={kind} --bs={block} \\
+                    --size=120M --number_ios={requests} >/dev/null
+                echo 0 >events/raw_syscalls/sys_enter/enable
+                grep -c sys_enter: trace; echo $(($(switches) - before))""", 600).split())
+            for name, count in (("system calls", calls), ("wake-ups", switches)):
+                bench.row(f"guests, ublk: {what}, Primary", count / requests, name, "one for a request", 1, None)
 
 
 def small_volumes(bench) -> None:

@@ -4,6 +4,7 @@ import contextlib
 import fcntl
 import hashlib
 import os
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness import TREE
@@ -52,6 +53,15 @@ def create_loop_devices():
         for number in range(LOOP_NODES):
             with contextlib.suppress(FileExistsError):
                 fcntl.ioctl(control, loop_ctl_add, number)
+
+
+def remove_loop_devices(numbers):
+    """Those that are free. Each removal waits for the kernel, so many run at once."""
+    with open("/dev/loop-control", "rb") as control, ThreadPoolExecutor(64) as beside:
+        def remove(number):
+            with contextlib.suppress(OSError):
+                fcntl.ioctl(control, LOOP_CTL_REMOVE, number)
+        list(beside.map(remove, numbers))
 
 
 def set_disks(nodes, size):
