@@ -25,12 +25,13 @@ bool is_unconfirmed(const volume& target, const state::volume_state& before,
     marker("primary-disk-fails-before-comparison",
            may_be_behind && after.peer_role == role::primary && after.peer_disk == disk::failed);
     // A Primary whose disk is just failing has not compared ours with its generation yet.
-    const bool is_used_by_peer =
+    const bool is_checked_by_primary =
         after.peer_role == role::primary && after.peer_disk != disk::failed;
-    return (notes(target).is_unconfirmed ||
-            (may_be_behind && is_connected && after.peer_disk < disk::inconsistent)) &&
-           after.disk == disk::up_to_date && !is_compared && after.role != role::primary &&
-           !is_used_by_peer;
+    const bool meets_no_disk = may_be_behind && is_connected &&
+                               after.peer_disk < disk::inconsistent && !is_checked_by_primary;
+    // A later promotion of the diskless peer confirms nothing: its handler may still refuse.
+    return (notes(target).is_unconfirmed || meets_no_disk) && after.disk == disk::up_to_date &&
+           !is_compared && after.role != role::primary;
 }
 
 void note_own_disk(volume& target, const state::volume_state& before,
@@ -128,6 +129,12 @@ void note_lost_disk(volume& target, const state::volume_state& before,
 }
 
 } // namespace
+
+void note_use_by_peer(const volume& target) {
+    notes(target).generation_is_idle = false;
+    notes(target).is_unconfirmed = false;
+    notes(target).was_only_consistent = false;
+}
 
 void note_change(volume& target, const state::volume_state& before,
                  const state::volume_state& after) {

@@ -1,6 +1,6 @@
 // What a volume has to remember of the states that it has been through, since the state itself does
 // not say it: who is behind, what nobody has confirmed, what the peer may not have flushed. Each
-// note is explained where it is kept, in volume.hpp and peer/peer_volume.hpp.
+// note is explained where it is kept, in facts.hpp.
 #pragma once
 
 #include "kernel/replica/core/parts.hpp"
@@ -10,5 +10,8 @@ namespace lockstep::replica {
 
 void note_change(volume& target, const state::volume_state& before,
                  const state::volume_state& after);
+
+// The peer has read or written this volume, so its handler has accepted the disk.
+void note_use_by_peer(const volume& target);
 
 } // namespace lockstep::replica

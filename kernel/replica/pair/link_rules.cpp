@@ -3,6 +3,7 @@
 
 #include "kernel/replica/core/peer/arrival.hpp"
 #include "kernel/replica/core/scrub/scrub.hpp"
+#include "kernel/replica/pair/change_notes.hpp"
 #include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica::pair {
@@ -141,7 +142,7 @@ bool report_received(const arrival& packet, pair_control& own) {
             });
     case command::data_request:
         if (const volume* const read = packet.from.all.find(packet.head.volume)) {
-            notes(*read).generation_is_idle = false;
+            note_use_by_peer(*read);
         }
         return false;
     default:

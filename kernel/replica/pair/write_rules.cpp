@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "kernel/replica/pair/change_notes.hpp"
 #include "kernel/replica/pair/completion.hpp"
 #include "kernel/replica/pair/control.hpp"
 
@@ -270,7 +271,7 @@ struct pair_writes final : write_rules {
 
     bool accept(peer_request& write) const override {
         const peer_volume& there = *write.target;
-        notes(there.own).generation_is_idle = false;
+        note_use_by_peer(there.own);
         // A peer that has left may lose its disk before that says what we got, and we would not
         // hear of it. The mark is set at the arrival: the write may wait here until the Primary has
         // a disk again, and what that disk lacks is compared before.

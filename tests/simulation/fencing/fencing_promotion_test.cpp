@@ -266,6 +266,29 @@ void a_disk_that_nobody_can_vouch_for_is_not_promoted(void**) {
     assert_true(it.primary(it.a));
 }
 
+void a_disk_is_confirmed_only_when_a_diskless_primary_has_used_it(void**) {
+    for (const bool is_accepted : {false, true}) {
+        fenced_pair it;
+        it.nodes[it.a]->crash(true);
+        it.nodes[it.b]->crash(true);
+        it.nodes[it.a]->start();
+        it.nodes[it.b]->start();
+        it.expect(it.attach(it.a), "A is back");
+        it.connect_both();
+        it.wait([&] { return it.peer_disk_of(it.b) == disk::up_to_date; }, "B has no disk");
+        it.handler_exits(it.b, "fence-disk", is_accepted ? 4 : 1);
+        assert_true(it.primary(it.b));
+        if (is_accepted) {
+            it.write(it.b, 0, 0, 8, true);
+        }
+        it.run_for(second);
+        assert_true(it.secondary(it.b));
+        it.run_for(second);
+        it.handler_exits(it.a, "fence-disk", 6);
+        assert_int_equal(it.primary(it.a), is_accepted);
+    }
+}
+
 // Nothing has happened to A, and it is UpToDate still.
 void nor_is_one_whose_peer_comes_back_without_the_disk_that_went_on(void**) {
     fenced_pair it;
@@ -443,6 +466,7 @@ int main() {
         cmocka_unit_test(a_peer_without_a_disk_does_not_vouch_for_ours),
         cmocka_unit_test(who_leaves_a_peer_that_cannot_store_that_it_is_outdated_asks),
         cmocka_unit_test(a_disk_that_nobody_can_vouch_for_is_not_promoted),
+        cmocka_unit_test(a_disk_is_confirmed_only_when_a_diskless_primary_has_used_it),
         cmocka_unit_test(nor_is_one_whose_peer_comes_back_without_the_disk_that_went_on),
         cmocka_unit_test(an_empty_disk_that_is_being_attached_is_not_declared_good),
         cmocka_unit_test(a_promotion_that_was_not_granted_fails_whatever_is_noted_of_the_peer),
