@@ -40,12 +40,12 @@ class ServiceCluster(Daemons):
                 f"    connection-mesh {{ hosts {' '.join(NAMES)}; }}\n}}\n")
 
     def start(self, node):
-        """What systemd starts at a boot."""
+        """What systemd starts at a boot, in its order: lockstepd may adjust the resources when it catches up."""
         node.start()
         node.run("/usr/lib/lockstep/lockstep-setup", "apply-here", "finish")
+        node.run("drbdadm", "up", "all", seconds=180)
         node.start_corosync()
         self.start_daemon(node)
-        node.run("drbdadm", "up", "all", seconds=180)
 
     def start_daemon(self, node):
         self.running[node] = Lines(node.command("lockstepd", "--log-to-stderr"))
