@@ -233,7 +233,7 @@ void engine_commands::gather(command what, member joined) {
 void engine_commands::begin_gathered() {
     for (auto& [what, all] : std::exchange(gathered_, {})) {
         // Nothing urgent waits for a connect, so the next drbdadm takes all that are due by then.
-        if (what == command::connect && is_connecting_) {
+        if (what == command::connect && connects_wait_.is_set()) {
             gathered_[what] = std::move(all);
             continue;
         }
@@ -260,10 +260,12 @@ void engine_commands::run_together(command what, std::vector<member> members) {
     joint_runs_.push_back({std::move(members), nullptr});
     const auto run = std::prev(joint_runs_.end());
     const bool is_connect = what == command::connect;
-    is_connecting_ |= is_connect;
+    if (is_connect) {
+        connects_wait_.set(together_limit);
+    }
     const auto ended = [this, run, is_connect](const daemon::child_end& end) {
         if (is_connect) {
-            is_connecting_ = false;
+            connects_wait_.cancel();
             begin_gathered_.set({});
         }
         const joint_run joint = std::move(*run);
@@ -291,7 +293,8 @@ void engine_commands::run_together(command what, std::vector<member> members) {
 
 engine_commands::engine_commands(qb_loop_t* loop, command_settings settings)
     : loop_(loop), settings_(std::move(settings)),
-      begin_gathered_(loop, [this] { begin_gathered(); }) {}
+      begin_gathered_(loop, [this] { begin_gathered(); }),
+      connects_wait_(loop, [this] { begin_gathered(); }) {}
 
 engine_commands::~engine_commands() = default;
 

@@ -87,8 +87,8 @@ private:
     std::map<std::string, std::unique_ptr<queue>> queues_; // of each resource that had a command
     std::map<command, std::vector<member>> gathered_;      // due at once
     std::list<joint_run> joint_runs_;
-    bool is_connecting_ = false; // one of them is drbdadm connect
     daemon::loop_timer begin_gathered_;
+    daemon::loop_timer connects_wait_; // set while a joint connect runs and is not overdue
 };
 
 } // namespace lockstep::engines

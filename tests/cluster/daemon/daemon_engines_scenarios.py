@@ -247,6 +247,16 @@ class DaemonEngines(EngineTest):
             self.assertEqual(sorted(file.read().splitlines()),
                              ["outdate r0", "primary r0", "primary r1"])
 
+    def test_a_joint_connect_that_hangs_does_not_delay_later_connects_until_its_limit(self):
+        started = f"{self.directory}/started"
+        os.mkfifo(started)
+        stuck = self.script("stuck", f'[ "$*" != "connect r0 r1" ] || {{ echo >{started}; exec sleep 1000; }}')
+        probe = Probe(self, self.host("alpha"), stuck)
+        probe.process.stdin.write("connect r0\nconnect r1\n")
+        Path(started).read_text()
+        probe.command("connect", resource="r2")
+        self.assertFalse([line for line in probe.lines if line.startswith(("ended r0", "ended r1"))])
+
     def test_programs_that_are_missing_are_named(self):
         host = self.host("alpha")
         missing = f"{self.directory}/missing"
