@@ -4,8 +4,10 @@
 #include <fcntl.h>
 #include <linux/loop.h>
 #include <linux/major.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -334,17 +336,17 @@ bool is_unserved(int number) {
         const bool answered = !fd.valid() || get_status(fd.get(), info) || errno != ENOTCONN;
         ::_exit(answered ? 1 : 0);
     }
-    using std::chrono::microseconds;
-    for (microseconds pause{250}; asker > 0 && pause <= microseconds{512'000}; pause *= 2) {
-        int status = 0;
-        if (::waitpid(asker, &status, WNOHANG) == asker) {
-            return WIFEXITED(status) && WEXITSTATUS(status) == 0;
-        }
-        std::this_thread::sleep_for(pause / 2);
+    if (asker < 0) {
+        return false;
     }
-    if (asker > 0) {
-        ::kill(asker, SIGKILL);
+    constexpr int answer_limit_ms = 500;
+    const owned_fd process(static_cast<int>(::syscall(SYS_pidfd_open, asker, 0)));
+    pollfd end{process.get(), POLLIN, 0};
+    ::poll(&end, 1, answer_limit_ms);
+    if (int status = 0; ::waitpid(asker, &status, WNOHANG) == asker) {
+        return WIFEXITED(status) && WEXITSTATUS(status) == 0;
     }
+    ::kill(asker, SIGKILL);
     return false;
 }
 
