@@ -43,7 +43,10 @@ ublk_queue::ublk_queue(host::event_loop& loop, const volume_properties& properti
                        volume_io& engine, replica::buffer_pool& buffers,
                        std::function<void()> drained)
     : loop_(loop), properties_(properties), engine_(engine), buffers_(buffers),
-      drained_(std::move(drained)) {
+      drained_(std::move(drained)), copies_(loop, [this](std::uint32_t tag, bool is_complete) {
+          slot& one = slots_.at(tag);
+          answer(one, is_complete ? static_cast<int>(one.size) : -EIO);
+      }) {
     std::uint16_t tag = 0;
     for (slot& each : slots_) {
         each.tag = tag++;
@@ -211,6 +214,11 @@ bool ublk_queue::copy_out(const slot& one, const std::byte* from) {
 
 void ublk_queue::ended(slot& one, int error) {
     --in_engine_;
+    if (one.unanswered && error == 0 && one.op == io_operation::read &&
+        copies_.start(one, in_engine_ == 0,
+                      {device_.get(), ublk::data_position(one.tag), {}, one.tag})) {
+        one.unanswered = false;
+    }
     if (one.unanswered) {
         if (error == 0 && one.op == io_operation::read && !copy_out(one, one.buffer.data())) {
             error = EIO;

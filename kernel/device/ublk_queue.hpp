@@ -3,8 +3,8 @@
 //     with the kernel -> waits for a buffer -> with the engine -> with the kernel ...
 //
 // Data is copied once, between the request's pages and a buffer of the pool, by pread() and
-// pwrite() of the character device, which never block. So an idle tag holds no memory, and a
-// request can be failed while the engine still has its buffer.
+// pwrite() of the character device, which never block; see also read_copies.hpp. So an idle tag
+// holds no memory, and a request can be failed while the engine still has its buffer.
 #pragma once
 
 #include <array>
@@ -12,6 +12,7 @@
 #include <string>
 
 #include "kernel/base/owned_fd.hpp"
+#include "kernel/device/read_copies.hpp"
 #include "kernel/device/ublk_protocol.hpp"
 #include "kernel/device/volume_io.hpp"
 #include "kernel/host/event_loop.hpp"
@@ -67,6 +68,7 @@ private:
     owned_fd device_;
     ublksrv_io_desc* descriptors_ = nullptr; // the kernel's, by tag
     std::array<slot, ublk::queue_depth> slots_;
+    read_copies copies_; // their tags stay with us, also after abort()
     replica::intrusive_list<slot, for_buffer> without_buffer_;
     replica::buffer_pool::waiter waiter_; // for the first of them
     bool waits_ = false;

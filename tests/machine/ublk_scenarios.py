@@ -56,6 +56,13 @@ def the_device_is_ublk_and_says_what_it_can(pair: MachinePair) -> None:
     alpha.run("drbdadm primary r0")
 
 
+def large_reads_at_a_time_return_what_was_written(pair: MachinePair) -> None:
+    """Worker threads of the kernel copy them."""
+    said = pair.alpha.run("fio --name=job --filename=/dev/drbd0 --direct=1 --ioengine=libaio --iodepth=16 --rw=randwrite "
+                          "--bsrange=32k-1M --size=32M --verify=crc32c --verify_fatal=1 --verify_state_save=0 && mkfs.ext4 -qF /dev/drbd0", 300)
+    expect("READ:" in said, said)
+
+
 def kills_under_a_file_system_are_pauses(pair: MachinePair) -> None:
     alpha = pair.alpha
     for _ in range(0, int(os.environ.get("LOCKSTEP_KILLS", IN_A_ROW)), IN_A_ROW):
@@ -200,7 +207,8 @@ def the_device_has_the_configured_discard_granularity(pair: MachinePair) -> None
         alpha.run("drbdadm down nine")
 
 
-SCENARIOS = first_of([the_device_is_ublk_and_says_what_it_can, kills_under_a_file_system_are_pauses,
+SCENARIOS = first_of([the_device_is_ublk_and_says_what_it_can, large_reads_at_a_time_return_what_was_written,
+                      kills_under_a_file_system_are_pauses,
                       the_package_is_replaced_and_the_device_grows_under_a_file_system,
                       nobody_waits_for_an_engine_that_will_not_come, a_device_that_somebody_removes_is_given_back,
                       the_device_has_the_topology_of_its_disk, the_scrub_works_in_its_sandbox,
