@@ -42,8 +42,8 @@ void memory_growth::note_growth() {
 
 void memory_growth::allocated(int result) {
     --*shared_.allocations;
-    const byte_span next = next_range();
-    if (next.data() != range_.data() || next.size() != range_.size()) {
+    const byte_span wanted = next_range();
+    if (wanted.data() != range_.data() || wanted.size() != range_.size()) {
         note_need(); // the memory has changed meanwhile
         note_growth();
         return;

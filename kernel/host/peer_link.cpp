@@ -134,8 +134,8 @@ struct peer_link::greeting : operation {
     time_limit limit{*this};
 };
 
-peer_link::peer_link(event_loop& loop, link_user& user, on_log log)
-    : loop_(loop), user_(user), log_(std::move(log)) {}
+peer_link::peer_link(event_loop& loop, link_user& served, on_log log)
+    : loop_(loop), user_(served), log_(std::move(log)) {}
 
 peer_link::~peer_link() {
     LOCKSTEP_CHECK(attempts_.empty() && greetings_.empty() && retired_.empty() && !open_);

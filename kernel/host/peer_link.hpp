@@ -21,7 +21,7 @@ class peer_link final : private link_setup::outside, private link_listener::user
 public:
     using on_log = std::function<void(replica::log_level, std::string_view)>;
 
-    peer_link(event_loop& loop, link_user& user, on_log log);
+    peer_link(event_loop& loop, link_user& served, on_log log);
     // After quiesce(), if it was ever open.
     ~peer_link() override;
     peer_link(const peer_link&) = delete;

@@ -1,6 +1,6 @@
 #include "kernel/replica/pair/invariants.hpp"
 
-#include "kernel/replica/machinery/machinery.hpp"
+#include "kernel/replica/pair/control.hpp"
 
 namespace lockstep::replica::pair {
 
