@@ -94,7 +94,7 @@ PARSERS_WITHIN = {
     "kernel/wire/payload.hpp": "kernel/wire/payloads.hpp",
     "kernel/wire/state_payloads.hpp": "kernel/wire/payloads.hpp",
 }
-WITH_THREADS = "daemon/loop/background_call.cpp"
+WITH_THREADS = ("daemon/loop/background_call.cpp", "kernel/host/worker_thread.cpp")
 THREADS = re.compile(r"std::(j?thread|async|mutex)\b|pthread_create")
 # Scripts are longer than code and may hold tables; generated texts are none of ours.
 TEXT_ENDINGS = (".py", ".sh", ".txt", ".cmake", ".md", ".in") + CODE
@@ -178,10 +178,10 @@ def check_fuzzers(files):
 
 
 def check_threads(path, lines):
-    """Threads and locks are in one file, whose test runs with ThreadSanitizer."""
+    """Threads and locks are in two files, whose tests run with ThreadSanitizer."""
     for number, line in enumerate(lines, 1):
         if THREADS.search(line):
-            wrong(path, number, f"a thread outside {WITH_THREADS}")
+            wrong(path, number, f"a thread outside {' and '.join(WITH_THREADS)}")
 
 
 def main():
@@ -200,7 +200,7 @@ def main():
         check_text(path, lines)
         if path.endswith(CODE):
             check_code(path, lines)
-            if not path.startswith("tests/") and path != WITH_THREADS:
+            if not path.startswith("tests/") and path not in WITH_THREADS:
                 check_threads(path, lines)
         if base == "ChangeLog":
             check_changelog(path, lines)

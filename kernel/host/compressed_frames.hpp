@@ -24,6 +24,8 @@ public:
     byte_span input();
     // Returns the frame for the first `size` of them, which is valid until input() is changed.
     const_byte_span encode(std::size_t size, bool compresses);
+    // The next frame will not be compressed, because recent data did not shrink.
+    bool is_pausing() const { return frames_to_skip_ != 0; }
 
 private:
     std::unique_ptr<ZSTD_CCtx_s, std::size_t (*)(ZSTD_CCtx_s*)> context_;

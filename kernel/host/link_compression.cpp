@@ -10,6 +10,7 @@ namespace lockstep::host {
 using replica::channel;
 
 void link_compression::forget_link() {
+    worker_.cancel();
     plain_sent_ = 0;
     frames_from_.reset();
     compresses_ = receives_frames_ = false;
@@ -49,6 +50,12 @@ void link_compression::make_frame() {
         std::copy_n(each.bytes, count, input.data() + frame_plain_);
         frame_plain_ += count;
     }
+    // A full frame means that data are waiting, so the handover delays no single small write.
+    const bool is_slow = frame_plain_ == frame_bytes_max && compresses_ && !encoder_->is_pausing();
+    if (is_slow && worker_.run([this] { unsent_ = encoder_->encode(frame_bytes_max, true); },
+                               [this] { calls_.want_send(); })) {
+        return;
+    }
     if (frame_plain_ != 0) {
         unsent_ = encoder_->encode(frame_plain_, compresses_);
     }
@@ -61,8 +68,11 @@ std::size_t link_compression::gather(channel which, std::span<replica::output_se
     if (plain_sent_ != frames_from_) {
         return gather_plain(segments);
     }
-    if (unsent_.empty()) {
+    if (!worker_.is_busy() && unsent_.empty()) {
         make_frame();
+    }
+    if (worker_.is_busy()) {
+        return 0;
     }
     segments[0] = {unsent_.data(), unsent_.size()};
     return unsent_.empty() ? 0 : 1;
@@ -92,7 +102,7 @@ std::size_t link_compression::receive(channel which, const_byte_span bytes) {
             const_byte_span rest = bytes.subspan(taken);
             const auto plain = decoder_->take(rest);
             if (!plain) {
-                report_(plain.error());
+                calls_.malformed(plain.error());
                 user().link_lost(which, EPROTO);
             }
             if (!plain || plain->empty()) {

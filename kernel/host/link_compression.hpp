@@ -7,13 +7,19 @@
 
 #include "kernel/host/compressed_frames.hpp"
 #include "kernel/host/link_filter.hpp"
+#include "kernel/host/worker_thread.hpp"
 
 namespace lockstep::host {
 
 class link_compression final : public link_filter {
 public:
-    link_compression(link_user& user, std::function<void(const error&)> report)
-        : link_filter(user), report_(std::move(report)) {}
+    struct hooks {
+        std::function<void(const error&)> malformed;
+        std::function<void()> want_send; // gather() has a frame now that it did not have before
+    };
+
+    link_compression(event_loop& loop, link_user& user, hooks calls)
+        : link_filter(user), calls_(std::move(calls)), worker_(loop) {}
 
     // As the methods of replica::link_ports.
     void send_frames_from(std::uint64_t offset);
@@ -31,7 +37,7 @@ private:
     std::size_t gather_plain(std::span<replica::output_segment> segments);
     void make_frame();
 
-    std::function<void(const error&)> report_;
+    const hooks calls_;
 
     std::uint64_t plain_sent_ = 0;
     std::optional<std::uint64_t> frames_from_;
@@ -46,6 +52,8 @@ private:
     // They outlast the link, because the user may close it while it reads their memory.
     std::optional<frame_encoder> encoder_;
     std::optional<frame_decoder> decoder_;
+
+    worker_thread worker_; // while it is busy, it alone uses `encoder_` and `unsent_`
 };
 
 } // namespace lockstep::host

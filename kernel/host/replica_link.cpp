@@ -8,10 +8,11 @@ replica_link::replica_link(event_loop& loop, peer_link::on_log log)
     : buffer_(
           loop, *this,
           {[this] { wire_.want_send(channel::data); }, [this] { wire_.send_now(channel::data); }}),
-      compression_(buffer_,
-                   [log](const error& why) {
-                       log(replica::log_level::error, "protocol error from the peer: " + why.what);
-                   }),
+      compression_(loop, buffer_,
+                   {[log](const error& why) {
+                        log(replica::log_level::error, "protocol error from the peer: " + why.what);
+                    },
+                    [this] { wire_.want_send(channel::data); }}),
       wire_(loop, compression_, std::move(log)) {}
 
 void replica_link::disconnect() {

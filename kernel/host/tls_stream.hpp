@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "kernel/host/link_stream.hpp"
+#include "kernel/host/worker_thread.hpp"
 #include "kernel/tls/session.hpp"
 
 namespace lockstep::host {
@@ -41,7 +42,10 @@ private:
 
     void continue_handshake(const_byte_span& received);
     bool deliver(const_byte_span& received);
-    result<> encrypt_batch(std::span<const replica::output_segment> segments);
+    result<> encrypt_batch(std::span<replica::output_segment> segments);
+    bool start_backlog(std::span<const replica::output_segment> segments);
+    void send_backlog();
+    void backlog_sent();
     void give_up(const error& why);
 
     const replica::channel which_;
@@ -57,9 +61,15 @@ private:
     std::array<std::byte, tls::record_bytes_max> gathered_{};
     std::vector<std::byte> batch_; // the kernel may read it until sent() reports it
     const_byte_span unsent_;
-    std::size_t batch_plaintext_ = 0;
+    std::size_t batch_plaintext_ = 0; // encrypted, and not reported to the user yet
+
+    std::array<replica::output_segment, link_stream::segments_max> backlog_{};
+    result<> backlog_result_;
+    bool receiver_waits_ = false; // for the session; the next backlog lets it go first
 
     link_stream socket_;
+    worker_thread
+        worker_; // while it is busy, it alone uses the session and the members for sending
 };
 
 } // namespace lockstep::host

@@ -1,8 +1,9 @@
 foreach(test event_loop keeper log helper link_setup link_meeting peer_link link_options disk
              disk_blocks late_acks link_filters memory_growth resync_turns
-             fault_injection cpu_latency)
+             fault_injection cpu_latency worker_thread)
   lockstep_test(host_${test}_test SOURCES ${test}_test.cpp DEPENDS kernel/host kernel/base)
 endforeach()
+lockstep_test(host_tls_stream_test SOURCES tls_stream_test.cpp DEPENDS kernel/host kernel/tls kernel/base)
 
 lockstep_test(host_recovery_note_test
   SOURCES recovery_note_test.cpp ${CMAKE_SOURCE_DIR}/kernel/engine_recovery.cpp

@@ -34,13 +34,14 @@ struct user final : link_user {
     byte_span receive_target(channel) override { return {}; }
     void received_in_place(channel, std::size_t) override {}
     std::size_t gather(channel, std::span<replica::output_segment> segments) override {
-        segments[0] = {stream.data() + done, std::min<std::size_t>(stream.size() - done, 50'000)};
+        segments[0] = {stream.data() + done, std::min(stream.size() - done, offers_at_once)};
         return done < stream.size() ? 1 : 0;
     }
     void sent(channel, std::size_t count) override { done += count; }
 
     bytes stream;
     std::size_t done = 0;
+    std::size_t offers_at_once = 50'000;
     bytes received;
     std::size_t takes_at_once = 30'000;
     std::size_t stops_at = SIZE_MAX;
@@ -116,16 +117,22 @@ void small_writes_leave_together_and_none_is_left_behind(void**) {
 }
 
 // The size on the wire of a stream that switches to frames after 1000 bytes.
-std::size_t transferred(const bytes& stream, bool compresses) {
+std::size_t transferred(const bytes& stream, bool compresses, std::size_t at_once = 50'000) {
+    const auto loop = std::move(*event_loop::create());
     user sender;
     user receiver;
     sender.stream = stream;
-    link_compression out(sender, {});
-    link_compression in(receiver, {});
+    sender.offers_at_once = at_once;
+    bytes wire;
+    link_compression out(*loop, sender, {{}, [&] { drain(out, wire); }});
+    link_compression in(*loop, receiver, {});
     out.send_frames_from(1000);
     out.set_compression(compresses);
-    bytes wire;
     drain(out, wire);
+    assert_int_equal(loop->pending(), compresses && at_once >= frame_bytes_max ? 1 : 0);
+    while (loop->pending() != 0) {
+        loop->run_once(second);
+    }
     receiver.stops_at = 1000;
     const_byte_span rest = const_byte_span(wire).subspan(in.receive(channel::data, wire));
     in.receive_frames();
@@ -144,6 +151,30 @@ void compression_shrinks_what_it_can_and_barely_grows_the_rest(void**) {
     assert_in_range(transferred(stream_of(mib, 256), true), mib, mib + 200);
 }
 
+void a_worker_thread_compresses_full_frames(void**) {
+    assert_in_range(transferred(stream_of(mib, 4), true, mib), mib / 4, mib / 2);
+    assert_in_range(transferred(stream_of(mib, 4), false, mib), mib, mib + 200);
+    assert_in_range(transferred(stream_of(mib, 256), true, mib), mib, mib + 200);
+}
+
+void a_frame_of_a_closed_link_does_not_reach_the_next_one(void**) {
+    const auto loop = std::move(*event_loop::create());
+    user sender;
+    sender.stream = stream_of(mib, 4);
+    sender.offers_at_once = mib;
+    link_compression out(*loop, sender, {{}, [] { fail(); }});
+    out.send_frames_from(0);
+    out.set_compression(true);
+    bytes wire;
+    drain(out, wire);
+    out.reset();
+    drain(out, wire);
+    while (loop->pending() != 0) {
+        loop->run_once(second);
+    }
+    assert_true(wire == sender.stream);
+}
+
 void after_incompressible_data_some_frames_are_not_tried(void**) {
     bytes stream = stream_of(4 * mib, 256);
     stream.resize(8 * mib);
@@ -155,7 +186,9 @@ void a_malformed_frame_ends_the_link(void**) {
          {bytes(4, std::byte{0x7f}), bytes{std::byte{0x80}, {}, {}, std::byte{1}, std::byte{7}}}) {
         user receiver;
         std::string reason;
-        link_compression in(receiver, [&reason](const error& why) { reason = why.what; });
+        const auto loop = std::move(*event_loop::create());
+        link_compression in(*loop, receiver,
+                            {[&reason](const error& why) { reason = why.what; }, {}});
         in.receive_frames();
         in.receive(channel::data, frame);
         assert_true(receiver.is_lost && reason.starts_with("a frame"));
@@ -169,6 +202,8 @@ int main() {
         cmocka_unit_test(a_buffer_takes_a_burst_up_to_its_limit_and_keeps_the_order),
         cmocka_unit_test(small_writes_leave_together_and_none_is_left_behind),
         cmocka_unit_test(compression_shrinks_what_it_can_and_barely_grows_the_rest),
+        cmocka_unit_test(a_worker_thread_compresses_full_frames),
+        cmocka_unit_test(a_frame_of_a_closed_link_does_not_reach_the_next_one),
         cmocka_unit_test(after_incompressible_data_some_frames_are_not_tried),
         cmocka_unit_test(a_malformed_frame_ends_the_link),
     };
