@@ -54,7 +54,7 @@ class Fleet(Daemons):
         return node.run("drbdsetup", "status", seconds=LIMIT).count(" role:Primary\n  disk:UpToDate")
 
     def seconds_to_come_up(self):
-        """From `drbdadm up all` until all are Primary on the first node."""
+        """From `drbdadm up all` until all are Primary on the first node. As at a boot, lockstepd starts after that command."""
         nodes = self.cluster.nodes
         for node in nodes:
             node.write("/etc/drbd.conf", drbd_conf(nodes, self.count))
@@ -66,8 +66,12 @@ class Fleet(Daemons):
         for node in nodes[1:]:
             self.alpha.run("lockstep", "add-node", node.name)
         self.alpha.shell(f"for i in $(seq 0 {self.count - 1}); do lockstep create r$i --in-sync alpha; done", seconds=LIMIT)
+        for node in nodes:
+            self.kill_daemon(node)
         began = time.monotonic()
         on_all(nodes, "drbdadm up all")
+        for node in nodes:
+            self.start_daemon(node)
         self.alpha.shell("drbdadm wait-connect all; drbdadm -- --clear-bitmap new-current-uuid all", seconds=LIMIT)
         until(lambda: self.primaries(self.alpha) == self.count, "all to be Primary", LIMIT, 1)
         return time.monotonic() - began
