@@ -26,9 +26,14 @@ def cipher_mib_per_second():
     return float(next(line for line in said.splitlines() if line.startswith("+F:")).split(":")[-1]) / (1 << 20)
 
 
+def make_certificates(bench):
+    if not os.path.exists(f"{bench.directory}/etc/tlshd.d"):
+        run(f"{bench.stage}/usr/sbin/lockstep", "certificates", "--directory", f"{bench.directory}/etc", "127.0.0.1")
+        os.rename(f"{bench.directory}/etc/127.0.0.1", f"{bench.directory}/etc/tlshd.d")
+
+
 def tls(bench):
-    run(f"{bench.stage}/usr/sbin/lockstep", "certificates", "--directory", f"{bench.directory}/etc", "127.0.0.1")
-    os.rename(f"{bench.directory}/etc/127.0.0.1", f"{bench.directory}/etc/tlshd.d")
+    make_certificates(bench)
     clear = Engine(bench, "left-plain", 7895, 7896, device_nodes=True), Engine(bench, "right-plain", 7896, 7895)
     secured = CertifiedEngine(bench, "left-tls", 7891, 7892, device_nodes=True), CertifiedEngine(bench, "right-tls", 7892, 7891)
     for pair in (clear, secured):
