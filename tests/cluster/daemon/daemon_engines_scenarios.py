@@ -253,7 +253,7 @@ class DaemonEngines(EngineTest):
         stuck = self.script("stuck", f'[ "$*" != "connect r0 r1" ] || {{ echo >{started}; exec sleep 1000; }}')
         probe = Probe(self, self.host("alpha"), stuck)
         probe.process.stdin.write("connect r0\nconnect r1\n")
-        Path(started).read_text()
+        subprocess.run(["cat", started], stdout=subprocess.DEVNULL, timeout=20 * SLOWNESS, check=True)
         probe.command("connect", resource="r2")
         self.assertFalse([line for line in probe.lines if line.startswith(("ended r0", "ended r1"))])
 
