@@ -154,6 +154,26 @@ def spread_writes(bench, name, device, goals, volume=VOLUME):
     return seen[1]
 
 
+def receipts(bench):
+    """A spread write waits for a receipt of the peers, and an adjacent one does not. The bare mirror shows what that costs here."""
+    for name, count in (("pair", 2), ("three replicas", 3)):
+        hosts = allocated(bench, f"receipts-{count}", count)
+        mirror = partial(BareMirror, bench, flush_interval=1024)
+        bare = mirror(f"flushing-{count}", *(each.image for each in hosts), port=7837)
+        waiting = mirror(f"waiting-{count}", *(each.image for each in hosts), port=7847, options=["--receipts"])
+        for requests in (1, 32):
+            warm_up(bench, hosts[0].node)
+            seen = in_turns(bench, **{key: writer(bench, each.node, area, requests) for key, each, area in (
+                ("near", hosts[0], ADJACENT), ("far", hosts[0], spread()), ("bare near", bare, ADJACENT),
+                ("the bare mirror with receipts", waiting, spread()), ("the bare mirror", bare, spread()))})
+            what = f"{name}, spread writes, depth {requests}"
+            bench.row(what, seen["far"][0], "iops", "adjacent writes", seen["near"][0], 0.9)
+            for key in ("the bare mirror with receipts", "the bare mirror"):
+                bench.row(f"{what}, {key}", seen[key][0], "iops", "its adjacent writes", seen["bare near"][0], None)
+        for each in (bare, waiting, *hosts):
+            each.stop()
+
+
 def median_latencies(bench, stride=4096, **devices):
     """Of single writes, in us. A host's latency drifts within the time that fio needs to start, so these turns are shorter."""
     block = mmap.mmap(-1, 4096)
