@@ -1,6 +1,5 @@
 """What a crash under scattered writes costs on 2 TiB, with default options, and what the writes pay for that."""
 
-import copy
 import os
 import signal
 import subprocess
@@ -61,8 +60,7 @@ def killed_engine(bench, what, hosts):
 
 
 def latency(bench, name, hosts):
-    released = copy.copy(bench)
-    released.stage = os.path.abspath(bench.released_stage)
+    released = bench.released()
     earlier = allocated(released, f"released-{len(hosts)}", len(hosts), VOLUME, port=7930)
     for each in (hosts, earlier):
         warm_up(bench, each[0].node, VOLUME)

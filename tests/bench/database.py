@@ -59,16 +59,22 @@ class Server:
         return len(latencies) / seconds, statistics.median(latencies), statistics.quantiles(latencies, n=100)[98]
 
 
+def mounted(bench, cleanup, host, name):
+    """A new file system on the host's device."""
+    directory = f"{bench.directory}/{name}"
+    os.chmod(bench.directory, 0o711)
+    run("mkfs.ext4", "-q", "-E", "nodiscard", host.node)
+    run("mount", "--mkdir", "-o", "noinit_itable", host.node, directory)
+    cleanup.callback(run, "umount", directory)
+    return directory
+
+
 def pgbench(bench):
     postgres("pgbench", "--version")
     pair = in_sync(bench, "database", 2)
-    mounted = f"{bench.directory}/mounted"
-    os.chmod(bench.directory, 0o711)
     with contextlib.ExitStack() as cleanup:
-        run("mkfs.ext4", "-q", "-E", "nodiscard", pair[0].node)
-        run("mount", "--mkdir", "-o", "noinit_itable", pair[0].node, mounted)
-        cleanup.callback(run, "umount", mounted)
-        servers = {"ours": Server(cleanup, f"{mounted}/server", 7801), "alone": Server(cleanup, f"{bench.directory}/alone", 7802),
+        replicated = mounted(bench, cleanup, pair[0], "mounted")
+        servers = {"ours": Server(cleanup, f"{replicated}/server", 7801), "alone": Server(cleanup, f"{bench.directory}/alone", 7802),
                    "standby": Server(cleanup, f"{bench.directory}/primary", 7803)}
         Server(cleanup, f"{bench.directory}/standby", 7804, servers["standby"])
         os.sync()

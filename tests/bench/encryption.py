@@ -1,6 +1,5 @@
 """The cost of TLS: two pairs in turns, one with it and one without."""
 
-import copy
 import functools
 import os
 
@@ -56,8 +55,7 @@ def tls(bench):
 
 def clear_text(bench):
     """This build without TLS against a release from before TLS. Both pairs take turns on the same two files."""
-    released = copy.copy(bench)
-    released.stage = os.path.abspath(bench.released_stage)
+    released = bench.released()
     left, right = both = Engine(bench, "left-clear", 7893, 7894), Engine(bench, "right-clear", 7894, 7893)
 
     def started_from(build):

@@ -1,6 +1,5 @@
 """The processor time of the whole machine for a request to a pair, in that of the backing file."""
 
-import copy
 import json
 import os
 import shutil
@@ -69,8 +68,7 @@ def requests(bench):
                   "bare mirror": (bare.node, bare.processes[-1].pid)}
     earlier = []
     if bench.released_stage:
-        released = copy.copy(bench)
-        released.stage = os.path.abspath(bench.released_stage)
+        released = bench.released()
         earlier = filled_pair(released, "released-requests", 7930)
         candidates["released"] = earlier[0].node, earlier[0].pid()
     for what, (kind, block, goal) in LOADS.items():

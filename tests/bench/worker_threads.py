@@ -1,8 +1,6 @@
 """What TLS, compression and digests cost the main thread of the Primary's engine, and what its worker threads take over."""
 
-import copy
 import functools
-import os
 import time
 
 from encryption import CertifiedEngine, make_certificates
@@ -27,8 +25,7 @@ def workers(bench):
     make_certificates(bench)
     builds = {"now": bench}
     if bench.released_stage:
-        builds["then"] = copy.copy(bench)
-        builds["then"].stage = os.path.abspath(bench.released_stage)
+        builds["then"] = bench.released()
     for number, (link, (kind, options)) in enumerate(LINKS.items()):
         pairs = {}
         for name, build in builds.items():
