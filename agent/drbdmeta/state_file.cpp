@@ -81,11 +81,12 @@ state_file::other_minor_with(const std::function<bool(const std::string&)>& such
             continue;
         }
         std::from_chars(name.data() + before_number.size(), name.data() + name.size(), other);
-        if (other == minor_ || each.path() != path_of(other, kind_)) {
+        const std::string path = path_of(other, kind_);
+        if (other == minor_ || each.path().native() != path) {
             continue;
         }
-        const auto text = state_file(other, kind_, about_).read();
-        if (text && *text && such_a_text(**text)) {
+        // Not by read(), which opens each file twice: a first attach looks at those of all minors.
+        if (const auto text = read_file_unchanged(path); text && such_a_text(*text)) {
             return other;
         }
     }
