@@ -1,4 +1,4 @@
-// The one loop of an engine: io_uring, a single thread, no allocation after create().
+// The one loop of an engine: io_uring, used by one thread only, no allocation after create().
 //
 // Everything that can happen is represented by an object that its owner embeds and keeps unmoved:
 // a `completion` for an operation in the kernel, a `timer`, a `deferred` call. The loop links them;

@@ -68,8 +68,8 @@ private:
     bool receiver_waits_ = false; // for the session; the next backlog lets it go first
 
     link_stream socket_;
-    worker_thread
-        worker_; // while it is busy, it alone uses the session and the members for sending
+    // While it is busy, it alone uses the session and the members for sending.
+    worker_thread worker_;
 };
 
 } // namespace lockstep::host
