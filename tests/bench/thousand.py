@@ -79,7 +79,7 @@ class Fleet(Daemons):
     def idle(self):
         """Percent of a processor, and MiB, of the first node."""
         pids = processes_of(self.alpha)
-        time.sleep(10)
+        time.sleep(60)  # an engine's timers run out during the first idle minute
         before, began = sum(map(cpu_us, pids)), time.monotonic()
         time.sleep(20)
         return (sum(map(cpu_us, pids)) - before) / (time.monotonic() - began) / 1e4, sum(map(own_mib, pids))
