@@ -45,6 +45,13 @@ def processes_of(node):
     return found
 
 
+def percent_of_a_processor(pids):
+    """Over two periods of the pings."""
+    before, began = sum(map(cpu_us, pids)), time.monotonic()
+    time.sleep(20)
+    return (sum(map(cpu_us, pids)) - before) / (time.monotonic() - began) / 1e4
+
+
 class Fleet(Daemons):
     def __init__(self, cluster, count):
         super().__init__(cluster)
@@ -79,10 +86,14 @@ class Fleet(Daemons):
     def idle(self):
         """Percent of a processor, and MiB, of the first node."""
         pids = processes_of(self.alpha)
-        time.sleep(60)  # an engine's timers run out during the first idle minute
-        before, began = sum(map(cpu_us, pids)), time.monotonic()
-        time.sleep(20)
-        return (sum(map(cpu_us, pids)) - before) / (time.monotonic() - began) / 1e4, sum(map(own_mib, pids))
+        seen = [percent_of_a_processor(pids)]
+
+        def has_settled():
+            seen.append(percent_of_a_processor(pids))
+            return seen[-1] > 0.95 * seen[-2]
+
+        until(has_settled, "the load to stop falling after the promotions", 300, 0.1)
+        return seen[-1], sum(map(own_mib, pids))
 
     def seconds_to_fail_over(self):
         """From the loss of power until all are Primary elsewhere."""
