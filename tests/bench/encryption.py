@@ -1,6 +1,5 @@
 """The cost of TLS: two pairs in turns, one with it and one without."""
 
-import functools
 import os
 
 from large_volumes import median_latencies
@@ -48,29 +47,4 @@ def tls(bench):
     bench.row("TLS, write 1M depth 8", large["yes"][1], "MiB/s", "clear text", large["no"][1], None)
     bench.row("TLS, write 1M depth 8", large["yes"][1], "MiB/s", "openssl speed of AES-128-GCM", cipher_mib_per_second(), None)
     for each in (*bare.values(), *clear, *secured):
-        each.stop()
-    if bench.released_stage:
-        clear_text(bench)
-
-
-def clear_text(bench):
-    """This build without TLS against a release from before TLS. Both pairs take turns on the same two files."""
-    released = bench.released()
-    left, right = both = Engine(bench, "left-clear", 7893, 7894), Engine(bench, "right-clear", 7894, 7893)
-
-    def started_from(build):
-        for each in both:
-            each.stop()
-            each.bench = build
-            each.environment["LOCKSTEP_ENGINE"] = f"{build.stage}/usr/lib/lockstep/lockstep-engine"
-            each.bring_up()
-        synced(left, right, "C")
-        return left.uri()
-
-    targets = {name: functools.partial(started_from, build) for name, build in (("now", bench), ("then", released))}
-    for kind, block, depth in (("randwrite", "4k", 1), ("randwrite", "4k", 32), ("write", "1M", 8)):
-        seen = bench.compare(targets, kind, block, depth)
-        bench.row(f"without TLS, {kind} {block} depth {depth}", seen["now"][0], "iops", "the release before TLS",
-                  seen["then"][0], 0.95)
-    for each in both:
         each.stop()

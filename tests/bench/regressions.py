@@ -6,7 +6,7 @@ import math
 import os
 import statistics
 
-from database import Server, mounted
+from database import Server, mounted, postgres
 from encryption import CertifiedEngine, make_certificates
 from large_volumes import (ADJACENT, BLOCKS, VOLUME, allocated, depth, in_sync, median_latencies, processors_awake, spread, stride_of,
                            warm_up)
@@ -27,13 +27,13 @@ def report(bench, what, unit, turns):
 
 
 def order(index):
-    """Nobody always follows the other."""
+    """The builds alternate in going first."""
     return ("ours", "released") if index % 2 == 0 else ("released", "ours")
 
 
 def rate(bench, what, hosts, kind, *words):
     """One fio runs all turns, which can then be short."""
-    jobs = [(index, key) for index in range(round(bench.runs * bench.seconds * 1000 / TURN_MS)) for key in order(index)]
+    jobs = [(index, key) for index in range(math.ceil(bench.runs * bench.seconds * 1000 / TURN_MS)) for key in order(index)]
     with processors_awake():
         text = run("fio", "--thread", "--direct=1", f"--rw={kind}", "--norandommap", "--randrepeat=0", "--time_based", "--end_fsync=1",
                    f"--runtime={TURN_MS}ms", "--output-format=json", *words,
@@ -97,6 +97,7 @@ def regressions(bench):
     if not bench.released_stage:
         print("regressions: nothing is measured without --released-stage")
         return
+    postgres("pgbench", "--version")  # before the long run
     device(bench, "pair", 2, WRITES | OTHERS)
     device(bench, "three replicas", 3, WRITES)
     with_tls(bench)
