@@ -16,8 +16,8 @@ using supervision::node_health;
 
 constexpr arbiter::instant tick_interval = supervision::heartbeat_interval / 2;
 constexpr std::size_t ticks_per_round = 4;
-// Further engines take turns, so that probing costs a bounded share of a CPU.
-constexpr std::size_t engines_per_round = 100;
+// The report of the health names every resource, so a node with more of them sends it less often.
+constexpr std::size_t resources_reported_per_round = 100;
 // This follows corosync's own detection.
 constexpr arbiter::instant unreachable_after = 4 * tick_interval;
 // By then a lost node or a hung engine is known, if that is why a connection has ended.
@@ -142,10 +142,23 @@ void node_supervisor::corosync_changed(const node_set& nodes) {
 
 void node_supervisor::received(node_id from, const node_health& what) {
     if (from != node().self) {
+        note_lost_connections(health_[from], what);
         health_[from] = what;
         remember_faults();
     }
     node().ports.changed();
+}
+
+// An engine that hangs reports nothing here, but its peers miss its answers to their pings.
+void node_supervisor::note_lost_connections(const node_health& before, const node_health& after) {
+    for (const auto& [name, peers] : after.unconnected) {
+        const auto known = before.unconnected.find(name);
+        const auto watch = watches_.find(name);
+        if (watch != watches_.end() && peers.contains(node().self) &&
+            (known == before.unconnected.end() || !known->second.contains(node().self))) {
+            watch->second.note_activity(node().ports.now());
+        }
+    }
 }
 
 void node_supervisor::tick() {
@@ -167,7 +180,12 @@ void node_supervisor::tick() {
     }
 }
 
-// The report of the health names every resource, so it waits until all have had their turn.
+bool node_supervisor::is_report_due() const {
+    const std::size_t rounds =
+        (watches_.size() + resources_reported_per_round - 1) / resources_reported_per_round;
+    return rounds <= 1 || ticks_ / ticks_per_round % rounds == 0;
+}
+
 void node_supervisor::examine() {
     examine_resources();
     takeovers_.poll();
@@ -175,7 +193,7 @@ void node_supervisor::examine() {
     examine_node();
     fence_stuck_nodes();
     pass_on_probes();
-    if (next_turn_ == 0 || node_faults_ != before) {
+    if (is_report_due() || node_faults_ != before) {
         time_replication_faults();
         report_health();
         remember_faults();
@@ -235,18 +253,19 @@ std::set<std::string> node_supervisor::disks_that_hang_elsewhere() const {
     return resources;
 }
 
-// A suspect engine does not wait for its turn, so its deadlines hold with any number of resources.
 void node_supervisor::ask_engines() {
-    const std::size_t first = next_turn_;
-    next_turn_ = first + engines_per_round < watches_.size() ? first + engines_per_round : 0;
+    const arbiter::instant now = node().ports.now();
+    std::vector<decltype(watches_)::value_type*> all;
+    std::vector<supervision::probe_priority> priorities;
+    for (auto& each : watches_) {
+        all.push_back(&each);
+        priorities.push_back(each.second.priority(now));
+    }
     asked_.clear();
-    std::size_t index = 0;
-    for (auto& [name, watch] : watches_) {
-        if ((index >= first && index < first + engines_per_round) || watch.is_suspect()) {
-            watch.ask(ticks_per_round * tick_interval);
-            asked_.insert(name);
-        }
-        ++index;
+    for (const std::size_t index : schedule_.next_round(priorities)) {
+        auto& [name, watch] = *all[index];
+        watch.ask(ticks_per_round * tick_interval);
+        asked_.insert(name);
     }
 }
 
@@ -260,6 +279,7 @@ void node_supervisor::examine_resources() {
         const auto [entry, is_new] = watches_.try_emplace(name, loop_, engine_sockets_, name,
                                                           use_.drbdadm, node().ports, pacemaker_);
         probes::resource_watch& watch = entry->second;
+        watch.note_activity(resource->changed_at());
         if (is_new || asked_.contains(name)) {
             watch.examine(*resource, {.fence_handler_waits = use_.fence_handler_waits(name),
                                       .peer_disk_hangs = hung_elsewhere.contains(name)});
@@ -318,7 +338,7 @@ void node_supervisor::examine_node() {
                  "Check its address and password; lockstep status there shows the error"});
         }
     }
-    if (next_turn_ == 0) {
+    if (is_report_due()) {
         std::set<std::string> served;
         for (const auto& [name, resource] : use_.resources.all()) {
             served.insert(name);

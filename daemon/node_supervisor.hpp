@@ -23,6 +23,7 @@
 #include "daemon/probes/watchdog.hpp"
 #include "daemon/resources/local_resources.hpp"
 #include "daemon/supervision/cluster_faults.hpp"
+#include "daemon/supervision/probe_schedule.hpp"
 #include "daemon/supervision/recent_faults.hpp"
 #include "daemon/supervision/responsive_group.hpp"
 
@@ -79,6 +80,8 @@ private:
         std::time_t lost_at = 0;
     };
 
+    void note_lost_connections(const supervision::node_health& before,
+                               const supervision::node_health& after);
     void tick();
     void probe_absent_nodes();
     bool may_be_isolated_itself(std::time_t since) const;
@@ -87,6 +90,7 @@ private:
     void remember_faults();
     void time_replication_faults();
     void ask_engines();
+    bool is_report_due() const;
     void examine();
     void examine_resources();
     void pass_on_probes();
@@ -109,7 +113,7 @@ private:
     descriptor_set engine_sockets_{loop_};
     std::map<std::string, probes::resource_watch> watches_;
     std::set<std::string> asked_; // in this round
-    std::size_t next_turn_ = 0;   // the index in watches_ at which the next round begins
+    supervision::probe_schedule schedule_;
     std::map<node_id, other_node> others_;
     probes::directory_probe directory_;
     probes::crash_loop crash_loop_;

@@ -81,6 +81,7 @@ bool engine_probe::take(std::string line) {
                answer != nullptr && answer->state) {
         sample_.state = std::move(answer->state);
         state_line_ = std::move(line);
+        has_changed_ = true;
         answered();
     }
     return true;

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "agent/drbdsetup/engine_client.hpp"
 #include "daemon/loop/descriptor_set.hpp"
@@ -24,6 +25,8 @@ public:
     const supervision::engine_sample& sample() const { return sample_; }
     // The engine owes an answer, or has ended.
     bool is_suspect() const { return owes_answer_ || was_lost_ || sample_.has_died; }
+    // True once after an answer that differs from the one before, as it does after any I/O.
+    bool take_change() { return std::exchange(has_changed_, false); }
 
     void send(const control::request& what);
     void kill_engine() const;
@@ -44,6 +47,7 @@ private:
     int first_engine_ = 0; // the pid that has made the socket
     int successor_ = 0;
     bool owes_answer_ = false;
+    bool has_changed_ = false;
     bool was_lost_ = false;  // since the last attempt to connect
     std::string state_line_; // sample_.state was decoded from it; an idle engine repeats it
     std::int64_t asked_ms_ = 0;

@@ -14,6 +14,7 @@ namespace lockstep::probes {
 using action = supervision::remedy::action;
 
 constexpr arbiter::instant carrier_patience = 2900 * supervision::millisecond;
+constexpr arbiter::instant idle_after = 60 * supervision::second;
 constexpr const char* see_log =
     "See journalctl -u lockstepd there; lockstepd tries again by itself";
 // `drbdadm up` and `adjust` take several steps.
@@ -24,6 +25,11 @@ resource_watch::resource_watch(qb_loop_t* loop, daemon::descriptor_set& sockets,
                                daemon::node_ports& ports, pacemaker_probe& pacemaker)
     : resource_(resource), drbdadm_(std::move(drbdadm)), ports_(ports), pacemaker_(pacemaker),
       engine_(sockets, resource), supervisor_(resource), attach_(loop) {}
+
+supervision::probe_priority resource_watch::priority(arbiter::instant now) const {
+    using enum supervision::probe_priority;
+    return engine_.is_suspect() ? suspect : now < active_at_ + idle_after ? active : idle;
+}
 
 void resource_watch::examine(const daemon::local_resource& resource,
                              supervision::engine_context context) {
@@ -54,6 +60,11 @@ void resource_watch::examine(const daemon::local_resource& resource,
             {"service", resource_, resource.doubt(), {}, supervision::severity::degraded});
     } else {
         examine_steps(resource);
+    }
+    // The steps and the interfaces of services are examined only in the resource's turn.
+    if (engine_.take_change() || !found_.faults.empty() ||
+        !resource.terms().policy.services.empty()) {
+        note_activity(ports_.now());
     }
     for (const supervision::remedy& each : found_.remedies) {
         ports_.problem(fmt::format("resource {}: {}", resource_, each.reason));

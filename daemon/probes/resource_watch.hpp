@@ -2,6 +2,7 @@
 // decides.
 #pragma once
 
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <string>
@@ -12,6 +13,7 @@
 #include "daemon/probes/pacemaker_probe.hpp"
 #include "daemon/promoter/program_slot.hpp"
 #include "daemon/resources/local_resource.hpp"
+#include "daemon/supervision/probe_schedule.hpp"
 
 namespace lockstep::probes {
 
@@ -21,7 +23,8 @@ public:
                    std::string drbdadm, daemon::node_ports& ports, pacemaker_probe& pacemaker);
 
     void ask(arbiter::instant interval) { engine_.ask(interval); }
-    bool is_suspect() const { return engine_.is_suspect(); }
+    void note_activity(arbiter::instant when) { active_at_ = std::max(active_at_, when); }
+    supervision::probe_priority priority(arbiter::instant now) const;
     // `context` brings what the resource does not know.
     void examine(const daemon::local_resource& resource, supervision::engine_context context);
 
@@ -49,6 +52,7 @@ private:
     network_watch::addresses peer_addresses_; // the last known ones
     promoter::program_slot attach_;
     bool is_attaching_ = false;
+    arbiter::instant active_at_ = 0;
     arbiter::instant carrier_lost_ = arbiter::never;
     unsigned mismatches_ = 0;                  // examinations in a row
     std::map<std::string, unsigned> restarts_; // by step

@@ -319,6 +319,7 @@ placement::duty local_resource::with_patience(placement::duty due,
 }
 
 void local_resource::look() {
+    changed_at_ = node_.ports.now();
     if (!engine_) {
         return; // nothing was heard of it yet
     }

@@ -129,6 +129,7 @@ public:
     // From the loss of the link until nobody is served by a former primary that nobody has fenced.
     std::chrono::nanoseconds settling_time() const;
     arbiter::instant wakes() const;
+    arbiter::instant changed_at() const { return changed_at_; } // here, or in another node's report
 
     // --- for related resources ---
 
@@ -190,6 +191,7 @@ private:
     bool has_served_ = false;       // since the services were last stopped
     bool has_seen_primary_ = false; // on any node, since this daemon started
     unsigned failed_promotions_ = 0;
+    arbiter::instant changed_at_ = 0;
     arbiter::instant promoted_at_ = 0;
     arbiter::instant hesitant_until_ = arbiter::never; // see with_patience()
     arbiter::instant hesitation_alarm_ = arbiter::never;

@@ -1,4 +1,5 @@
 lockstep_test(engine_supervisor_test SOURCES engine_supervisor_test.cpp DEPENDS daemon/supervision)
 lockstep_test(responsive_group_test SOURCES responsive_group_test.cpp DEPENDS daemon/supervision)
 lockstep_test(path_quality_test SOURCES path_quality_test.cpp DEPENDS daemon/supervision)
+lockstep_test(probe_schedule_test SOURCES probe_schedule_test.cpp DEPENDS daemon/supervision)
 lockstep_test(supervision_notices_test SOURCES notices_test.cpp DEPENDS daemon/supervision)
