@@ -4,6 +4,8 @@ $COUNTS: the two numbers, with a comma."""
 
 import contextlib
 import os
+import select
+import signal
 import subprocess
 import time
 
@@ -36,13 +38,17 @@ def on_all(nodes, script):
         raise SystemExit(f"{script} has failed")
 
 
-def processes_of(node):
-    """Its engines with their keepers and log writers, and its daemon."""
-    found = [host_pid(node, "lockstepd")]
-    for pid in run("pgrep", "-x", "lockstep-(engine|keeper|log)").stdout.split():
+def processes_named(pattern, node):
+    found = []
+    for pid in run("pgrep", "-x", pattern).stdout.split():
         with contextlib.suppress(OSError):
             found += [pid] if os.stat(f"/proc/{pid}/ns/pid").st_ino == node.pid_namespace else []
     return found
+
+
+def processes_of(node):
+    """Its engines with their keepers and log writers, and its daemon."""
+    return [host_pid(node, "lockstepd"), *processes_named("lockstep-(engine|keeper|log)", node)]
 
 
 def percent_of_a_processor(pids):
@@ -86,14 +92,30 @@ class Fleet(Daemons):
     def idle(self):
         """Percent of a processor, and MiB, of the first node."""
         pids = processes_of(self.alpha)
-        seen = [percent_of_a_processor(pids)]
+        seen = []
 
-        def has_settled():
+        def has_settled():  # lockstepd treats a resource as active for a minute after its last change
             seen.append(percent_of_a_processor(pids))
-            return seen[-1] > 0.95 * seen[-2]
+            return len(seen) >= 6 and sum(seen[-2:]) > 0.95 * sum(seen[-4:-2])
 
-        until(has_settled, "the load to stop falling after the promotions", 300, 0.1)
-        return seen[-1], sum(map(own_mib, pids))
+        until(has_settled, "the load to stop falling after the promotions", 600, 0.1)
+        return sum(seen[-2:]) / 2, sum(map(own_mib, pids))
+
+    def seconds_to_end_hung_engines(self):
+        """Of ten idle Secondaries, until lockstepd has killed the last one."""
+        engines = processes_named("lockstep-engine", self.gamma)
+        hung = [os.pidfd_open(int(pid)) for pid in engines[::max(len(engines) // 10, 1)]]
+        began = time.monotonic()
+        for each in hung:
+            signal.pidfd_send_signal(each, signal.SIGSTOP)
+        for each in hung:
+            if not select.select([each], [], [], 120)[0]:
+                raise SystemExit("lockstepd has not killed a hung engine within two minutes")
+            os.close(each)
+        took = time.monotonic() - began
+        until(lambda: self.alpha.run("drbdsetup", "status", seconds=LIMIT).count("peer-disk:UpToDate") == 2 * self.count,
+              "their successors to be in sync", LIMIT, 1)
+        return took
 
     def seconds_to_fail_over(self):
         """From the loss of power until all are Primary elsewhere."""
@@ -117,6 +139,7 @@ def measured(bench, count):
         percent, mib = fleet.idle()
         bench.row(f"{count} resources, idle", percent, "%", "5 % of a processor", 5, 1.0, below=True)
         yield "memory", "MiB", mib
+        yield "end of a hung engine", "s", fleet.seconds_to_end_hung_engines()
         yield "failover", "s", fleet.seconds_to_fail_over()
     disks.LOOP_NODES = usual
     disks.remove_loop_devices(range(usual, 7 * count))
