@@ -142,23 +142,11 @@ void node_supervisor::corosync_changed(const node_set& nodes) {
 
 void node_supervisor::received(node_id from, const node_health& what) {
     if (from != node().self) {
-        note_lost_connections(health_[from], what);
+        watches_.peer_reported(health_[from], what);
         health_[from] = what;
         remember_faults();
     }
     node().ports.changed();
-}
-
-// An engine that hangs reports nothing here, but its peers miss its answers to their pings.
-void node_supervisor::note_lost_connections(const node_health& before, const node_health& after) {
-    for (const auto& [name, peers] : after.unconnected) {
-        const auto known = before.unconnected.find(name);
-        const auto watch = watches_.find(name);
-        if (watch != watches_.end() && peers.contains(node().self) &&
-            (known == before.unconnected.end() || !known->second.contains(node().self))) {
-            watch->second.note_activity(node().ports.now());
-        }
-    }
 }
 
 void node_supervisor::tick() {
@@ -172,7 +160,7 @@ void node_supervisor::tick() {
     }
     probe_absent_nodes();
     if (ticks_ % ticks_per_round == 0) {
-        ask_engines();
+        watches_.ask(ticks_per_round * tick_interval);
     } else if (ticks_ % ticks_per_round == 1) {
         examine();
     } else if (!is_told_) {
@@ -182,7 +170,7 @@ void node_supervisor::tick() {
 
 bool node_supervisor::is_report_due() const {
     const std::size_t rounds =
-        (watches_.size() + resources_reported_per_round - 1) / resources_reported_per_round;
+        (watches_.all().size() + resources_reported_per_round - 1) / resources_reported_per_round;
     return rounds <= 1 || ticks_ / ticks_per_round % rounds == 0;
 }
 
@@ -253,39 +241,13 @@ std::set<std::string> node_supervisor::disks_that_hang_elsewhere() const {
     return resources;
 }
 
-void node_supervisor::ask_engines() {
-    const arbiter::instant now = node().ports.now();
-    std::vector<decltype(watches_)::value_type*> all;
-    std::vector<supervision::probe_priority> priorities;
-    for (auto& each : watches_) {
-        all.push_back(&each);
-        priorities.push_back(each.second.priority(now));
-    }
-    asked_.clear();
-    for (const std::size_t index : schedule_.next_round(priorities)) {
-        auto& [name, watch] = *all[index];
-        watch.ask(ticks_per_round * tick_interval);
-        asked_.insert(name);
-    }
-}
-
 void node_supervisor::examine_resources() {
-    std::erase_if(watches_,
-                  [this](const auto& each) { return !use_.resources.all().contains(each.first); });
     const std::set<std::string> hung_elsewhere = disks_that_hang_elsewhere();
-    bool wants_reload = false;
-    probes::network_watch::addresses peers;
+    const auto found = watches_.examine([&](const std::string& name) {
+        return supervision::engine_context{.fence_handler_waits = use_.fence_handler_waits(name),
+                                           .peer_disk_hangs = hung_elsewhere.contains(name)};
+    });
     for (const auto& [name, resource] : use_.resources.all()) {
-        const auto [entry, is_new] = watches_.try_emplace(name, loop_, engine_sockets_, name,
-                                                          use_.drbdadm, node().ports, pacemaker_);
-        probes::resource_watch& watch = entry->second;
-        watch.note_activity(resource->changed_at());
-        if (is_new || asked_.contains(name)) {
-            watch.examine(*resource, {.fence_handler_waits = use_.fence_handler_waits(name),
-                                      .peer_disk_hangs = hung_elsewhere.contains(name)});
-        }
-        wants_reload |= watch.take_reload_request();
-        peers.insert(watch.peer_addresses().begin(), watch.peer_addresses().end());
         if (resource->escalated() >= escalation::watchdog && watchdog_.starve()) {
             const auto timeout_s = watchdog_.facts()->timeout_s;
             log_error(fmt::format(
@@ -294,8 +256,8 @@ void node_supervisor::examine_resources() {
                 name, timeout_s ? fmt::format("; its time-out is {} s", *timeout_s) : ""));
         }
     }
-    replication_network_.set_targets(peers);
-    if (wants_reload) {
+    replication_network_.set_targets(found.peers);
+    if (found.wants_reload) {
         log_notice("reading the configuration again, because an engine's differs from it");
         use_.reload();
     }
@@ -387,20 +349,19 @@ void node_supervisor::forecasts_changed() {
 }
 
 std::string node_supervisor::front_end_of(const std::string& resource) const {
-    const auto watch = watches_.find(resource);
-    const auto* const state = watch != watches_.end() && watch->second.sample().state
-                                  ? &*watch->second.sample().state
-                                  : nullptr;
+    const auto* const watch = watches_.find(resource);
+    const auto* const state =
+        watch != nullptr && watch->sample().state ? &*watch->sample().state : nullptr;
     return state != nullptr && !state->volumes.empty() ? state->volumes.front().chosen_front_end
                                                        : "";
 }
 
 std::optional<lockstep::health> node_supervisor::engine_health(const std::string& resource) const {
-    const auto watch = watches_.find(resource);
-    if (watch == watches_.end()) {
+    const auto* const watch = watches_.find(resource);
+    if (watch == nullptr) {
         return std::nullopt;
     }
-    const supervision::engine_sample& sample = watch->second.sample();
+    const supervision::engine_sample& sample = watch->sample();
     if (sample.has_died || sample.silent_for >= 2 * supervision::second) {
         return sample.has_died ? health_of_dead_engine() : health_of_silent_engine();
     }
@@ -471,7 +432,7 @@ node_health node_supervisor::own_health() const {
     }
     std::ranges::copy(use_.faults_of_files(), std::back_inserter(own.faults));
     std::ranges::copy(takeovers_.faults(), std::back_inserter(own.faults));
-    for (const auto& [name, watch] : watches_) {
+    for (const auto& [name, watch] : watches_.all()) {
         own.faults.insert(own.faults.end(), watch.found().faults.begin(),
                           watch.found().faults.end());
         if (const auto& seen = watch.sample().state;
@@ -510,12 +471,12 @@ void node_supervisor::publish() {
 
 void node_supervisor::pass_on_probes() {
     for (const auto& [name, resource] : use_.resources.all()) {
-        const auto watch = watches_.find(name);
-        probed_facts facts{watch != watches_.end() ? watch->second.found().obstacle : "",
+        const auto* const watch = watches_.find(name);
+        probed_facts facts{watch != nullptr ? watch->found().obstacle : "",
                            use_.maintenance.contains(name),
                            unreachable_,
                            {},
-                           watch != watches_.end() && watch->second.found().disk_hangs};
+                           watch != nullptr && watch->found().disk_hangs};
         for (const auto& [id, health] : health_) {
             if (health.leased_addresses.contains(name)) {
                 facts.leased_addresses.insert(id);

@@ -17,13 +17,12 @@
 #include "daemon/probes/directory_probe.hpp"
 #include "daemon/probes/network_probe.hpp"
 #include "daemon/probes/network_watch.hpp"
-#include "daemon/probes/resource_watch.hpp"
+#include "daemon/probes/resource_watches.hpp"
 #include "daemon/probes/scheduling_probe.hpp"
 #include "daemon/probes/takeover_probe.hpp"
 #include "daemon/probes/watchdog.hpp"
 #include "daemon/resources/local_resources.hpp"
 #include "daemon/supervision/cluster_faults.hpp"
-#include "daemon/supervision/probe_schedule.hpp"
 #include "daemon/supervision/recent_faults.hpp"
 #include "daemon/supervision/responsive_group.hpp"
 
@@ -80,8 +79,6 @@ private:
         std::time_t lost_at = 0;
     };
 
-    void note_lost_connections(const supervision::node_health& before,
-                               const supervision::node_health& after);
     void tick();
     void probe_absent_nodes();
     bool may_be_isolated_itself(std::time_t since) const;
@@ -89,7 +86,6 @@ private:
     std::vector<supervision::node_fault> present_faults() const;
     void remember_faults();
     void time_replication_faults();
-    void ask_engines();
     bool is_report_due() const;
     void examine();
     void examine_resources();
@@ -110,10 +106,7 @@ private:
     probes::pacemaker_probe pacemaker_;
     probes::takeover_probe takeovers_;
     std::set<std::string> fenceable_by_pacemaker_;
-    descriptor_set engine_sockets_{loop_};
-    std::map<std::string, probes::resource_watch> watches_;
-    std::set<std::string> asked_; // in this round
-    supervision::probe_schedule schedule_;
+    probes::resource_watches watches_{loop_, use_.resources, use_.drbdadm, pacemaker_};
     std::map<node_id, other_node> others_;
     probes::directory_probe directory_;
     probes::crash_loop crash_loop_;
