@@ -5,8 +5,9 @@ namespace lockstep::host {
 using replica::channel;
 
 replica_link::replica_link(event_loop& loop, peer_link::on_log log)
-    : buffer_(
-          loop, *this,
+    : digests_(loop, *this, [this] { buffer_.want_send(); }),
+      buffer_(
+          loop, digests_,
           {[this] { wire_.want_send(channel::data); }, [this] { wire_.send_now(channel::data); }}),
       compression_(loop, buffer_,
                    {[log](const error& why) {
@@ -36,6 +37,7 @@ void replica_link::close_link() {
     wire_.close();
     compression_.reset();
     buffer_.reset();
+    digests_.reset();
 }
 
 void replica_link::want_send(channel which) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "kernel/host/link_compression.hpp"
+#include "kernel/host/link_digests.hpp"
 #include "kernel/host/link_stream.hpp"
 #include "kernel/host/peer_link.hpp"
 #include "kernel/host/send_buffer.hpp"
@@ -33,6 +34,9 @@ public:
     void send_frames_from(std::uint64_t offset) override { compression_.send_frames_from(offset); }
     void set_compression(bool is_on) override { compression_.set_compression(is_on); }
     void receive_frames() override { compression_.receive_frames(); }
+    bool digest_later(std::string_view algorithm, const_byte_span data, byte_span place) override {
+        return digests_.add(algorithm, data, place);
+    }
     void want_receive(replica::channel which) override { wire_.want_receive(which); }
 
 private:
@@ -47,6 +51,7 @@ private:
 
     std::optional<replica::peer_handle> peer_;
     // The bytes pass these in order on their way to the peer.
+    link_digests digests_;
     send_buffer buffer_;
     link_compression compression_;
     peer_link wire_;

@@ -10,6 +10,7 @@
 #include <string>
 #include <string_view>
 
+#include "kernel/base/bytes.hpp"
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/peer_id.hpp"
 #include "kernel/replica/containers/intrusive_list.hpp"
@@ -121,6 +122,12 @@ public:
     virtual void set_compression(bool /*is_on*/) {}
     // Called from inside peer_handle::receive(), which takes no further byte: frames follow.
     virtual void receive_frames() {}
+    // True: the host stores the digest of `data` in `place` before it sends those bytes. Both
+    // belong to the packet that is queued next. False: the caller must compute the digest.
+    virtual bool digest_later(std::string_view /*algorithm*/, const_byte_span /*data*/,
+                              byte_span /*place*/) {
+        return false;
+    }
 };
 
 class ports {

@@ -11,7 +11,7 @@ import sys
 
 from harness.checks import ended, expect, same, until
 from harness.nodes import Cluster
-from harness.resources import DISK, NAMES, Resource, status
+from harness.resources import DISK, NAMES, Resource, disk_checksum, status
 from harness.runner import main, run_scenarios
 from harness.verified_load import KILL_ENGINE, VerifiedLoad
 
@@ -142,6 +142,22 @@ def invalidate_remote_repairs_a_peer_by_checksums(hosts):
     hosts.all_equal()
 
 
+def a_thread_computes_the_digests_of_a_backlog(hosts):
+    alpha, peer = hosts.alpha, "r0:beta" if hosts.count > 2 else "r0"
+    write = "fio --name=x --filename=/dev/drbd0 --direct=1 --rw=randwrite --ioengine=libaio --bsrange=4k-1M --refill_buffers"
+    for net in ("protocol C; ", "protocol A; "):
+        # A peer that finds a wrong digest drops the connection, and the resync after that would call this handler.
+        hosts.begin(net=net + "data-integrity-alg sha512; ", more='handlers { before-resync-source "touch /run/resynced"; }')
+        alpha.shell(f"rm /run/resynced && {write} --iodepth=16 --loops=4 --end_fsync=1")
+        until(lambda: len(set(map(disk_checksum, hosts.hosts))) == 1, "the peers have all writes")
+        alpha.shell("test ! -e /run/resynced && grep -x lockstep-worker /proc/$(pgrep -nx lockstep-engine)/task/*/comm")
+        alpha.shell(f"{write} --iodepth=16 --time_based --runtime=3 --end_fsync=1 & "
+                    f"while kill -0 $!; do drbdadm disconnect --force {peer} && drbdadm connect {peer} && "
+                    "drbdadm wait-connect r0 || exit; done; wait $!")
+        hosts.in_sync()
+        until(lambda: len(set(map(disk_checksum, hosts.hosts))) == 1, "the disks are equal after the reconnects")
+
+
 def retry_connect_works_or_is_named(hosts):
     hosts.begin(net="rr-conflict retry-connect; ")
     said = hosts.alpha.try_run("drbdadm", "-d", "adjust", "r0").stdout
@@ -202,7 +218,8 @@ def program():
             a_killed_or_replaced_engine_is_a_pause, a_resource_is_renamed_under_load, pass_on_hides_the_errors_of_one_disk,
             the_primary_pulls_ahead_of_a_slow_peer, invalidate_remote_repairs_a_peer_by_checksums,
             a_replaced_engine_resyncs_only_the_activity_log, an_idle_primary_that_crashes_in_isolation_causes_no_split_brain,
-            retry_connect_works_or_is_named, a_connection_fails_over_between_paths], hosts) else 0
+            a_thread_computes_the_digests_of_a_backlog, retry_connect_works_or_is_named,
+            a_connection_fails_over_between_paths], hosts) else 0
 
 
 if __name__ == "__main__":

@@ -1,10 +1,12 @@
-// The send buffer and the compression, between a user with a stream of bytes and a slow socket.
+// The filters of a link, between a user with a stream of bytes and a slow socket.
 #include <algorithm>
 #include <random>
 #include <vector>
 
 #include "kernel/host/link_compression.hpp"
+#include "kernel/host/link_digests.hpp"
 #include "kernel/host/send_buffer.hpp"
+#include "kernel/replica/core/integrity/digests.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -195,6 +197,72 @@ void a_malformed_frame_ends_the_link(void**) {
     }
 }
 
+// A stream of packets, each with the place for a digest and then its data.
+struct digested_link {
+    static constexpr std::size_t packet_bytes = 7001; // drain() takes so much at once
+    static constexpr std::size_t digest_bytes = 32;
+
+    explicit digested_link(std::size_t packets) {
+        sender.stream = expected = stream_of(packets * packet_bytes, 256);
+        sender.offers_at_once = packet_bytes;
+    }
+    bool add(std::size_t index, std::string_view algorithm = "sha256") {
+        const byte_span packet =
+            byte_span(sender.stream).subspan(index * packet_bytes, packet_bytes);
+        const byte_span data = packet.subspan(digest_bytes);
+        const bool is_taken = digests.add(algorithm, data, packet.first(digest_bytes));
+        if (is_taken) {
+            std::ranges::copy(replica::digest_of(algorithm, data).view(),
+                              &expected[index * packet_bytes]);
+        }
+        return is_taken;
+    }
+    void send_all() {
+        drain(digests, wire);
+        while (loop->pending() != 0) {
+            loop->run_once(second);
+        }
+    }
+
+    std::unique_ptr<event_loop> loop = std::move(*event_loop::create());
+    user sender;
+    bytes expected;
+    bytes wire;
+    link_digests digests{*loop, sender, [this] { drain(digests, wire); }};
+};
+
+void a_packet_leaves_only_with_its_digest(void**) {
+    digested_link link(6);
+    assert_true(link.add(2) && link.add(4));
+    drain(link.digests, link.wire);
+    assert_int_equal(link.wire.size(), 2 * digested_link::packet_bytes);
+    link.send_all();
+    assert_true(link.wire == link.expected);
+}
+
+void too_many_digests_and_another_algorithm_are_left_to_the_caller(void**) {
+    digested_link link(link_digests::jobs_max + 1);
+    assert_true(link.add(0));
+    assert_false(link.add(1, "sha3-256"));
+    for (std::size_t index = 1; index < link_digests::jobs_max; ++index) {
+        assert_true(link.add(index));
+    }
+    assert_false(link.add(link_digests::jobs_max));
+    link.send_all();
+    assert_true(link.wire == link.expected);
+}
+
+void a_digest_of_a_closed_link_does_not_reach_the_next_one(void**) {
+    digested_link link(3);
+    const bytes untouched = link.expected;
+    assert_true(link.add(0) && link.add(1));
+    link.digests.reset();
+    link.expected = untouched;
+    assert_true(link.add(2));
+    link.send_all();
+    assert_true(link.wire == link.expected);
+}
+
 } // namespace
 
 int main() {
@@ -206,6 +274,9 @@ int main() {
         cmocka_unit_test(a_frame_of_a_closed_link_does_not_reach_the_next_one),
         cmocka_unit_test(after_incompressible_data_some_frames_are_not_tried),
         cmocka_unit_test(a_malformed_frame_ends_the_link),
+        cmocka_unit_test(a_packet_leaves_only_with_its_digest),
+        cmocka_unit_test(too_many_digests_and_another_algorithm_are_left_to_the_caller),
+        cmocka_unit_test(a_digest_of_a_closed_link_does_not_reach_the_next_one),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -4,6 +4,7 @@
 #include <cstring>
 #include <utility>
 
+#include "kernel/options/digests.hpp"
 #include "kernel/replica/core/integrity/digests.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
@@ -81,23 +82,39 @@ void link::note_queued(channel which) {
     peer_.sockets.want_send(which);
 }
 
+// A packet behind a backlog has to wait anyway, so a single write never waits for another thread.
+// A checksum, or the digest of a small packet, costs too little to be worth the handover.
+void link::add_digest(std::string_view algorithm, const_byte_span data, byte_span place) {
+    constexpr std::size_t large_bytes = std::size_t{128} << 10U;
+    const bool can_wait = data.size() >= large_bytes &&
+                          queued_bytes(channel::data) >= large_bytes &&
+                          !options::is_checksum(algorithm);
+    if (!can_wait || !peer_.sockets.digest_later(algorithm, data, place)) {
+        const wire::digest digest = digest_of(algorithm, data);
+        LOCKSTEP_CHECK(digest.size == place.size());
+        std::ranges::copy(digest.view(), place.begin());
+    }
+}
+
 void link::send_data(peer_volume& about, wire::command code, const wire::data_header& head,
                      const_byte_span data, const buffer_ref& hold, app_request* write) {
     const auto size = static_cast<std::uint32_t>(data.size());
     if (code != wire::command::data && wire::carries_blocks(code)) { // see sent_writes::send()
         about.counters.sent_sectors += size / 512;
     }
-    const wire::digest digest = digest_of(peer_.handshake.integrity_algorithm(), data);
+    const std::string_view algorithm = peer_.handshake.integrity_algorithm();
+    const std::uint32_t digest_bytes =
+        algorithm.empty() ? 0 : options::digest_bytes(algorithm).value_or(0);
     outgoing_packet* const packet = begin(channel::data);
     if (packet == nullptr) {
         return;
     }
     const std::size_t fixed =
-        wire::encode_packet(packet->head, rules, about.number, code, head, size + digest.size);
-    if (digest.size > 0) {
-        std::memcpy(packet->head.data() + fixed, digest.bytes.data(), digest.size);
+        wire::encode_packet(packet->head, rules, about.number, code, head, size + digest_bytes);
+    if (digest_bytes > 0) {
+        add_digest(algorithm, data, byte_span(packet->head).subspan(fixed, digest_bytes));
     }
-    packet->head_size = static_cast<std::uint32_t>(fixed) + digest.size;
+    packet->head_size = static_cast<std::uint32_t>(fixed) + digest_bytes;
     packet->data = data.data();
     packet->data_size = size;
     packet->hold = hold;

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <set>
 #include <span>
+#include <string_view>
 
 #include "kernel/replica/api/io_request.hpp"
 #include "kernel/replica/api/ports.hpp"
@@ -85,6 +86,7 @@ private:
     // Room for the longest packet that is sent as one value: REPLICA_REPORT.
     static constexpr std::size_t packet_bytes_max = 640;
 
+    void add_digest(std::string_view algorithm, const_byte_span data, byte_span place);
     void send_encoded(channel which, const_byte_span bytes);
     buffer_ref copy_of(const_byte_span bytes);
     packet_queue& output(channel which) { return output_[static_cast<std::size_t>(which)]; }
