@@ -43,11 +43,14 @@ def chosen(scenarios, is_story):
 
 def run_scenarios(scenarios, *arguments, is_story=False):
     """Runs functions in order, each a test named by its name; TAP. How many failed. In a story each begins
-    where the one before it has ended."""
+    where the one before it has ended, so those after a failure are not run, and count as failed."""
     scenarios = chosen(scenarios, is_story)
     tap = Tap(len(scenarios))
     for each in scenarios:
         name = each.__name__.replace("_", " ")
+        if is_story and tap.failed:
+            tap.result(name, False, "not run, because an earlier scenario has failed")
+            continue
         try:
             each(*arguments)
             tap.result(name, True)
