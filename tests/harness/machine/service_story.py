@@ -131,9 +131,13 @@ def a_planned_move(site: Site) -> None:
 
 def a_reboot_of_the_primary(site: Site) -> None:
     before = site.gamma.run("lockstep log").count("primary none")
+    # The journal is volatile, so only the console can explain a failed shutdown.
+    site.beta.run("systemd-run -q -p DefaultDependencies=no -p StandardOutput=file:/dev/console "
+                  "journalctl --follow --lines=0 --unit=lockstepd --unit=lockstep-leave")
     site.clients_survive("reboot", site.beta.power_off, site.alpha)
     said = site.gamma.run("lockstep log")
-    expect(site.is_pacemakers or said.count("primary none") > before, f"beta did not give up its role in good order:\n{said}")
+    expect(site.is_pacemakers or said.count("primary none") > before,
+           f"beta did not give up its role in good order:\n{said}\n{site.beta.console()[-12000:]}")
     site.beta.turn_on()
 
 
