@@ -50,7 +50,9 @@ std::vector<std::string> arguments_from(const keeper_job& job, std::size_t first
 void make_names(keeper_job& job) {
     const std::string& directory = job.argument(0);
     const std::uint32_t minor = number(job.argument(1));
-    for (const std::string& label : remove_abandoned_loops()) {
+    // The node that a dead engine has left still stands for its loop device.
+    const auto left = node_device(node_path(directory, minor));
+    for (const std::string& label : remove_abandoned_loops(left)) {
         job.log(host::log_severity::notice, label + ": released the loop device of a dead engine");
     }
     remove_abandoned_ublk(job);

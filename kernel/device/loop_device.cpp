@@ -111,19 +111,35 @@ std::vector<int> all_loops() {
     return numbers;
 }
 
+std::optional<int> number_of(std::uint64_t device) {
+    const std::string link =
+        "/sys/dev/block/" + std::to_string(::major(device)) + ":" + std::to_string(::minor(device));
+    char target[256] = {};
+    const std::string name(target, std::max<ssize_t>(::readlink(link.c_str(), target, 255), 0));
+    const std::size_t at = name.rfind("/loop");
+    if (at == std::string::npos) {
+        return std::nullopt;
+    }
+    return static_cast<int>(std::strtol(name.c_str() + at + 5, nullptr, 10));
+}
+
 bool has_file(int number) {
     return ::access(("/sys/block/loop" + std::to_string(number) + "/loop").c_str(), F_OK) == 0;
 }
 
 // Each new minor searches, so a complete search would take quadratic time with many resources.
 // Other programs' devices have their own limit, so that they cannot hide ours.
-std::vector<int> loops_to_examine() {
+std::vector<int> loops_to_examine(std::optional<std::uint64_t> suspect) {
     constexpr std::size_t examined_max = 100;
     std::vector<int> all = all_loops();
+    std::vector<int> chosen;
+    if (const auto number = suspect ? number_of(*suspect) : std::nullopt) {
+        chosen.push_back(*number);
+        std::erase(all, *number);
+    }
     const auto low = std::partition(
         all.begin(), all.end(), [first = first_loop_number()](int each) { return each >= first; });
     std::minstd_rand random(std::random_device{}());
-    std::vector<int> chosen;
     std::sample(all.begin(), low, std::back_inserter(chosen), examined_max, random);
     std::sample(low, all.end(), std::back_inserter(chosen), examined_max, random);
     return chosen;
@@ -239,12 +255,12 @@ std::vector<int> loops_in_use() {
     return numbers;
 }
 
-std::vector<std::string> remove_abandoned_loops() {
+std::vector<std::string> remove_abandoned_loops(std::optional<std::uint64_t> suspect) {
     std::vector<std::string> released;
     std::vector<int> unused;
     // A removal is slow on a busy machine, and drbdadm gives new-minor five seconds.
     const auto give_up_at = std::chrono::steady_clock::now() + std::chrono::seconds(1);
-    for (const int number : loops_to_examine()) {
+    for (const int number : loops_to_examine(suspect)) {
         if (std::chrono::steady_clock::now() >= give_up_at) {
             break;
         }
@@ -275,16 +291,11 @@ std::optional<loop_device> find_loop(const std::string& label) {
 }
 
 std::optional<loop_device> find_loop_at(std::uint64_t device, const std::string& label) {
-    const std::string link =
-        "/sys/dev/block/" + std::to_string(::major(device)) + ":" + std::to_string(::minor(device));
-    char target[256] = {};
-    const std::string name(target, std::max<ssize_t>(::readlink(link.c_str(), target, 255), 0));
-    const std::size_t at = name.rfind("/loop");
-    if (at == std::string::npos) {
+    const auto number = number_of(device);
+    if (!number || loop_label(*number) != label) {
         return std::nullopt;
     }
-    const int number = static_cast<int>(std::strtol(name.c_str() + at + 5, nullptr, 10));
-    return loop_label(number) == label ? std::optional(loop_device{number, device}) : std::nullopt;
+    return loop_device{*number, device};
 }
 
 // Clearing a device that others have open answers 0 and only marks it to be cleared with the last

@@ -52,8 +52,8 @@ loop_release release_loop(int number, const std::string& label, bool force);
 // Removes a device of ours after its release.
 void retire_loop(int number);
 // Removes those that were still open at their release, and those of dead engines, whose labels it
-// returns. Of more than a hundred devices it examines a random hundred, for at most a second.
-std::vector<std::string> remove_abandoned_loops();
+// returns. It examines the device `suspect` and then a random hundred, for at most a second.
+std::vector<std::string> remove_abandoned_loops(std::optional<std::uint64_t> suspect);
 // Its size now; 0: it is not there any more.
 std::uint64_t loop_bytes(int number);
 // Takes over the size that the backing file has now.

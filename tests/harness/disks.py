@@ -48,9 +48,17 @@ def data_checksum(path, size):
 def create_loop_devices():
     """For `mount -o loop` in a node. The kernel offers the lowest free device, which could otherwise be one that an engine
     has just left, and for which the node's /dev has no file."""
+    add_loop_devices(range(LOOP_NODES))
+
+
+def loop_numbers():
+    return {int(each.name.removeprefix("loop")) for each in Path("/sys/block").glob("loop*")}
+
+
+def add_loop_devices(numbers):
     loop_ctl_add = 0x4C80
     with open("/dev/loop-control", "wb") as control:
-        for number in range(LOOP_NODES):
+        for number in numbers:
             with contextlib.suppress(FileExistsError):
                 fcntl.ioctl(control, loop_ctl_add, number)
 

@@ -10,6 +10,7 @@ import subprocess
 import sys
 import time
 
+from harness import disks
 from harness.checks import SLOWNESS, expect
 
 from scenario import DRBD_MAJOR, LOOP_MAJOR, Server, device_numbers, equal, loop_attribute, our_loops, run, tool, until
@@ -439,6 +440,15 @@ def the_next_engine_cleans_up_when_the_keeper_was_killed_too(make):
     tool("dd", f"if={second.node()}", "of=/dev/null", "bs=4k", "count=1", "iflag=direct")
 
 
+def the_next_engine_finds_the_dead_device_among_a_thousand(make):
+    others = range(20_000, 21_000)
+    disks.add_loop_devices(others)
+    try:
+        the_next_engine_cleans_up_when_the_keeper_was_killed_too(make)
+    finally:
+        disks.remove_loop_devices(others)
+
+
 def the_next_engine_cleans_up_after_a_container_that_was_killed(make):
     first = make(container=True).up()
     loop = f"loop{device_numbers(first.node())[1]}"
@@ -524,6 +534,7 @@ TESTS = [
     a_killed_engine_with_frozen_io_lets_its_writers_go,
     kills_at_any_moment_of_publication_leave_nothing,
     the_next_engine_cleans_up_when_the_keeper_was_killed_too,
+    the_next_engine_finds_the_dead_device_among_a_thousand,
     the_next_engine_cleans_up_after_a_container_that_was_killed,
     a_loop_device_detached_by_hand_takes_the_node_to_rest,
     a_killed_keeper_leaves_the_engine_able_to_take_the_node_away,
