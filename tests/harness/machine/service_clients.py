@@ -15,6 +15,9 @@ done
 PSQL = "/usr/lib/postgresql/*/bin/psql 'host=10.76.0.100 user=client password=x dbname=postgres connect_timeout=10' -XqAtc"
 KEEPALIVE = "sysctl -q net.ipv4.tcp_keepalive_time=10 net.ipv4.tcp_keepalive_intvl=5"
 NO_WRITE_SAME = 'ACTION=="add", SUBSYSTEM=="scsi_disk", ATTRS{vendor}=="IET*", ATTR{max_write_same_blocks}="0"'
+# Until its next boot, the server tells its clients of a move only after the time of a lease.
+LATE_NOTIFICATION = ("mkdir /run/systemd/system/nfs-notify-clients.service.d; cd $_; "
+                     "printf '[Service]\\nExecStartPre=sleep 20\\n' >late.conf; systemctl daemon-reload")
 MARIADB = "mariadb --connect-timeout=10 -h 10.76.0.100 -u client -px -N shop -e"
 
 
@@ -65,7 +68,7 @@ def nfs(version: int) -> Client:
                   begin=f"exec 9>>/mnt/{name}/{name}; flock 9 || exit",
                   write="echo $n | dd conv=fsync status=none >&9",
                   read=f"dd if=/mnt/{name}/{name} iflag=direct bs=1M status=none",
-                  on_server="chmod 777 /srv/data/export",
+                  on_server=f"chmod 777 /srv/data/export; {LATE_NOTIFICATION if version == 3 else ''}",
                   holds_on_server=f'grep ":$(stat -c %i /srv/data/export/{name}) " /proc/locks | grep POSIX')
 
 
