@@ -21,6 +21,7 @@ from servers import cpu_us
 
 COUNTS = [int(each) for each in os.environ.get("COUNTS", "100,1000").split(",")]
 LIMIT = 1800
+CONTROL = "linear work"
 
 
 def drbd_conf(nodes, count):
@@ -89,6 +90,13 @@ class Fleet(Daemons):
         until(lambda: self.primaries(self.alpha) == self.count, "all to be Primary", LIMIT, 1)
         return time.monotonic() - began
 
+    def seconds_of_linear_work(self):
+        """The control for coming up, which starts about ten programs for each resource on each node.
+        It shows how much the machine itself slows down beside so many idle processes. ninja is any small C++ program."""
+        began = time.monotonic()
+        on_all(self.cluster.nodes, f"for i in $(seq {10 * self.count}); do ninja --version; done")
+        return time.monotonic() - began
+
     def idle(self):
         """Percent of a processor, and MiB, of the first node."""
         pids = processes_of(self.alpha)
@@ -129,6 +137,7 @@ class Fleet(Daemons):
 
 def measured(bench, count):
     usual, disks.LOOP_NODES = disks.LOOP_NODES, 7 * count
+    earlier_loops = disks.loop_numbers() | set(range(usual))
     with CorosyncCluster("thousand", bench.stage, ("alpha", "beta", "gamma"), real_time=True) as cluster:
         for node in cluster.nodes:
             for index in range(count):
@@ -139,14 +148,16 @@ def measured(bench, count):
         percent, mib = fleet.idle()
         bench.row(f"{count} resources, idle", percent, "%", "5 % of a processor", 5, 1.0, below=True)
         yield "memory", "MiB", mib
+        yield CONTROL, "s", fleet.seconds_of_linear_work()
         yield "end of a hung engine", "s", fleet.seconds_to_end_hung_engines()
         yield "failover", "s", fleet.seconds_to_fail_over()
     disks.LOOP_NODES = usual
-    disks.remove_loop_devices(range(usual, 7 * count))
+    disks.remove_loop_devices(disks.loop_numbers() - earlier_loops)
 
 
 def thousand(bench):
     few, many = COUNTS
     seen = {what: value for what, _, value in measured(bench, few)}
     for what, unit, value in measured(bench, many):
-        bench.row(f"{many} resources, {what}", value, unit, f"{few} resources", seen[what], 1.2 * many / few, below=True)
+        bench.row(f"{many} resources, {what}", value, unit, f"{few} resources", seen[what],
+                  None if what == CONTROL else 1.2 * many / few, below=True)
