@@ -125,8 +125,18 @@ def one_command_adds_the_service(site: Site) -> None:
         each.start(site.alpha, site.gamma)
 
 
+def notification_ends_the_grace_period(server: Machine) -> None:
+    """Otherwise clients wait for the kernel's limit, which is much later."""
+    until(lambda: server.run("systemctl show -P SubState nfs-notify-clients") == "exited\n", "the clients are notified", 300)
+    same(server.run("head -n 1 /proc/fs/lockd/nlm_end_grace"), "Y\n")
+
+
 def a_planned_move(site: Site) -> None:
-    site.clients_survive("planned move", lambda: site.move_to(site.beta), site.beta)
+    def move() -> None:
+        site.move_to(site.beta)
+        if site.recipe == "nfs":
+            notification_ends_the_grace_period(site.beta)
+    site.clients_survive("planned move", move, site.beta)
 
 
 def a_reboot_of_the_primary(site: Site) -> None:
