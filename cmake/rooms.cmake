@@ -18,6 +18,9 @@ endfunction()
 
 # How the sources of a room or a program are compiled, other than those of tests.
 function(lockstep_room_options target)
+  if(NOT target MATCHES "${LOCKSTEP_OPTIMISED}")
+    target_compile_options(${target} PRIVATE -O0)
+  endif()
   if(LOCKSTEP_FUZZ)
     target_compile_options(${target} PRIVATE -fsanitize=fuzzer-no-link)
   endif()
