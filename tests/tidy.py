@@ -32,6 +32,7 @@ FUZZERS = {
     "agent/daemon_client/request.hpp": "control/lockstepd_request_fuzz.cpp",
     "daemon/doctor/corosync_conf.hpp": "doctor/setup_fuzz.cpp",
     "agent/status/event_lines.hpp": "engines/event_lines_fuzz.cpp",
+    "daemon/facts/unit_family.hpp": "facts/unit_family_fuzz.cpp",
     "daemon/fence_handlers/disks.hpp": "cib/cib_fuzz.cpp",
     "daemon/fence_handlers/wishes.hpp": "cib/cib_fuzz.cpp",
     "daemon/fencing/agent.hpp": "fencing/cluster_conf_fuzz.cpp",

@@ -1,17 +1,26 @@
 #include "daemon/promoter/pacemaker_steps.hpp"
 
 #include <algorithm>
+#include <sstream>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 
 namespace lockstep::promoter {
 
 namespace {
+
+constexpr const char* data_paths_attribute = "lockstep-data-paths";
+constexpr const char* local_files_attribute = "lockstep-local-files";
+constexpr const char* unchecked_addresses_attribute = "lockstep-unchecked-addresses";
 
 using step_kind = decltype(service_step::what);
 
 step_kind ocf_step_for(const pacemaker_primitive& primitive, const std::string& provider,
                        const std::string& type) {
     if (!primitive.parameters) {
-        return command_step{"/usr/lib/ocf/resource.d/" + provider + "/" + type, {}, {}};
+        return command_step{
+            "/usr/lib/ocf/resource.d/" + provider + "/" + type, {}, {}, primitive.id};
     }
     const auto& all = *primitive.parameters;
     const auto parameter = [&all](const char* name, const char* otherwise) {
@@ -59,6 +68,33 @@ std::vector<service_step> steps_for(std::span<const pacemaker_primitive> service
                                                                : 2;
     });
     return all;
+}
+
+std::map<std::string, std::string> meta_attributes_for(const service_declarations& declared) {
+    const auto& commands = declared.data_paths;
+    std::map<std::string, std::string> all{
+        {data_paths_attribute, commands.size() > 1
+                                   ? fmt::format("( {} )", fmt::join(commands, " ) && ( "))
+                                   : fmt::format("{}", fmt::join(commands, ""))},
+        {local_files_attribute, fmt::format("{}", fmt::join(declared.local_files, " "))},
+        {unchecked_addresses_attribute,
+         fmt::format("{}", fmt::join(declared.unchecked_addresses, " "))}};
+    std::erase_if(all, [](const auto& each) { return each.second.empty(); });
+    return all;
+}
+
+void add_declarations(const std::map<std::string, std::string>& meta, service_declarations& into) {
+    for (const auto& [name, value] : meta) {
+        if (name == data_paths_attribute && !value.empty()) {
+            into.data_paths.push_back(value);
+        } else if (name == local_files_attribute || name == unchecked_addresses_attribute) {
+            std::istringstream words(value);
+            for (std::string word; words >> word;) {
+                (name == local_files_attribute ? into.local_files : into.unchecked_addresses)
+                    .push_back(word);
+            }
+        }
+    }
 }
 
 } // namespace lockstep::promoter

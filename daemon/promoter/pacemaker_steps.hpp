@@ -22,4 +22,9 @@ struct pacemaker_primitive {
 // Mounts and links come first, because the checks of the others must know of them.
 std::vector<service_step> steps_for(std::span<const pacemaker_primitive> service);
 
+// Under Pacemaker the declarations are meta attributes of any primitive of the service, because a
+// change of a parameter would restart it.
+std::map<std::string, std::string> meta_attributes_for(const service_declarations& declared);
+void add_declarations(const std::map<std::string, std::string>& meta, service_declarations& into);
+
 } // namespace lockstep::promoter

@@ -28,14 +28,19 @@ constexpr std::array<std::string_view, 7> rules = {
     "start-limit", "stop-limit",      "monitor-limit", "monitor-interval",
     "restarts",    "on-stop-failure", "after-settling"};
 // What else is known in the block `services`, and in that of a command.
-constexpr std::array<std::string_view, 12> words_of_services = {
-    "mount",    "links",          "unit",       "ocf",           "command",
-    "address",  "start-limit",    "stop-limit", "monitor-limit", "monitor-interval",
-    "restarts", "on-stop-failure"};
+constexpr std::array<std::string_view, 15> words_of_services = {
+    "mount",    "links",           "unit",       "ocf",           "command",
+    "address",  "start-limit",     "stop-limit", "monitor-limit", "monitor-interval",
+    "restarts", "on-stop-failure", "data-paths", "local-files",   "unchecked-addresses"};
 constexpr std::array<std::string_view, 3> words_of_command = {"start", "stop", "monitor"};
 
 bool is_rule(const statement& of) {
     return std::find(rules.begin(), rules.end(), of.name()) != rules.end();
+}
+
+bool is_declaration(const statement& of) {
+    return of.name() == "data-paths" || of.name() == "local-files" ||
+           of.name() == "unchecked-addresses";
 }
 
 template <class T>
@@ -164,7 +169,7 @@ result<> read_agent(const statement& of, const std::string& resource, service_st
     return {};
 }
 
-result<> read_command(const statement& of, service_step& step) {
+result<> read_command(const statement& of, const std::string& resource, service_step& step) {
     constexpr std::string_view form =
         "command NAME { start \"...\"; stop \"...\"; monitor \"...\"; }";
     if (of.words.size() != 2) {
@@ -187,6 +192,7 @@ result<> read_command(const statement& of, service_step& step) {
         return not_like(of, "says how it is started, stopped, and seen to run", form);
     }
     step.name = "command " + of.words[1];
+    command.instance = resource + "/" + of.words[1];
     step.what = std::move(command);
     return {};
 }
@@ -232,7 +238,7 @@ result<> read_kind(const statement& of, const std::string& resource, service_ste
            : name == "links"   ? read_links(of, step)
            : name == "unit"    ? read_unit(of, step)
            : name == "ocf"     ? read_agent(of, resource, step)
-           : name == "command" ? read_command(of, step)
+           : name == "command" ? read_command(of, resource, step)
            : name == "address" ? read_address(of, resource, step)
                                : result<>(settings::unknown_word(of, words_of_services));
 }
@@ -268,7 +274,51 @@ result<service_step> read_step(const statement& of, const std::string& resource,
     return step;
 }
 
+// A missing semicolon turns the next statement into words of this one, so each word is tested.
+result<> read_declaration(const statement& of, service_declarations& into) {
+    if (of.name() == "data-paths") {
+        if (of.has_block || of.words.size() != 2 || of.words[1].empty()) {
+            return not_like(of, "has one command, which prints a path on each line",
+                            "data-paths \"echo /var/lib/app\";");
+        }
+        into.data_paths.push_back(of.words[1]);
+        return {};
+    }
+    const auto is_pattern = [](const std::string& word) {
+        return (word.starts_with('/') || word.starts_with('*')) &&
+               word.find_first_of(" \t\n") == std::string::npos;
+    };
+    const auto is_address = [](const std::string& word) {
+        std::array<unsigned char, sizeof(in6_addr)> bytes{};
+        return ::inet_pton(AF_INET, word.c_str(), bytes.data()) == 1 ||
+               ::inet_pton(AF_INET6, word.c_str(), bytes.data()) == 1;
+    };
+    const bool has_files = of.name() == "local-files";
+    const auto words = std::span(of.words).subspan(1);
+    if (of.has_block || words.empty() ||
+        !std::ranges::all_of(words, has_files ? +is_pattern : +is_address)) {
+        return has_files ? not_like(of, "lists patterns that begin with / or *, with ? for a blank",
+                                    "local-files /var/lib/app/cache *.tmp;")
+                         : not_like(of, "lists addresses without a length",
+                                    "unchecked-addresses 192.0.2.10;");
+    }
+    auto& list = has_files ? into.local_files : into.unchecked_addresses;
+    list.insert(list.end(), words.begin(), words.end());
+    return {};
+}
+
 } // namespace
+
+result<service_declarations> parse_declarations(const settings::statement& services) {
+    service_declarations made;
+    for (const statement& each : services.block) {
+        if (const auto read = is_declaration(each) ? read_declaration(each, made) : result<>();
+            !read) {
+            return tl::unexpected(read.error());
+        }
+    }
+    return made;
+}
 
 result<std::vector<service_step>> parse_services(const settings::statement& services,
                                                  const std::string& resource) {
@@ -291,7 +341,7 @@ result<std::vector<service_step>> parse_services(const settings::statement& serv
     }
     std::vector<service_step> steps;
     for (const statement& each : services.block) {
-        if (is_rule(each)) {
+        if (is_rule(each) || is_declaration(each)) {
             continue;
         }
         auto step = read_step(each, resource, defaults);

@@ -8,6 +8,7 @@
 //       ocf heartbeat:apache web { configfile /srv/data/httpd.conf; }
 //       command exports { start "..."; stop "..."; monitor "..."; }
 //       address 192.0.2.10/24 eth0;
+//       local-files /var/lib/app/cache;
 //   }
 #pragma once
 
@@ -55,6 +56,7 @@ struct command_step {
     std::string start;
     std::string stop;
     std::string monitor;
+    std::string instance{}; // marks the processes that it starts: unique on a node
 
     bool operator==(const command_step&) const = default;
 };
@@ -96,9 +98,21 @@ struct service_step {
     bool operator==(const service_step&) const = default;
 };
 
+// What the verdict cannot learn from the kernel. These are no steps, so a change restarts nothing.
+struct service_declarations {
+    std::vector<std::string> data_paths;          // shell commands that print one path a line
+    std::vector<std::string> local_files;         // patterns of fnmatch(3), without blanks
+    std::vector<std::string> unchecked_addresses; // the service need not listen at these
+
+    bool operator==(const service_declarations&) const = default;
+};
+
 // `services`: the statement with that name, within `resource NAME`. No step twice.
 result<std::vector<service_step>> parse_services(const settings::statement& services,
                                                  const std::string& resource);
+
+// The other statements of the same block.
+result<service_declarations> parse_declarations(const settings::statement& services);
 
 // The units of systemd that these steps run, by `unit` or by the agent lockstep:service.
 std::vector<std::string> units_of(std::span<const service_step> steps);

@@ -72,7 +72,12 @@ result<> take_services(const statement& of, std::string_view text, const std::st
     if (!steps) {
         return tl::unexpected(steps.error());
     }
+    auto declared = promoter::parse_declarations(of);
+    if (!declared) {
+        return tl::unexpected(declared.error());
+    }
     into.steps = *std::move(steps);
+    into.declared = *std::move(declared);
     into.services_text = text_from(of, text);
     if (const auto rest = settings::parse_document(into.services_text, of.where);
         !rest || rest->size() != 1) {

@@ -21,6 +21,7 @@ struct recipe {
     std::map<std::string, std::string> files; // for each node with a disk, by path
     std::vector<std::string> initializers;    // shell commands, run with the links in place
     std::vector<promoter::service_step> steps;
+    promoter::service_declarations declared;
     std::string services_text; // the block `services` as it was written
 
     // Invariant: the first step is a mount.

@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/promoter/pacemaker_steps.hpp"
+
 namespace lockstep::recipe {
 
 namespace {
@@ -148,6 +150,13 @@ result<std::string> crm_text(const recipe& what, const std::string& resource,
         text += fmt::format("primitive {} {} \\\n    params", names.back(), made->agent);
         for (const auto& [name, value] : made->parameters) {
             text += fmt::format(" {}={}", name, crm_quoted(value));
+        }
+        if (const auto meta = promoter::meta_attributes_for(what.declared);
+            names.size() == 1 && !meta.empty()) {
+            text += " \\\n    meta";
+            for (const auto& [name, value] : meta) {
+                text += fmt::format(" {}={}", name, crm_quoted(value));
+            }
         }
         text +=
             fmt::format(" \\\n    op start timeout={}s interval=0 op stop timeout={}s interval=0",

@@ -97,7 +97,9 @@ result<> take(const statement& of, const std::string& resource, resource_policy&
         return take_relation(of, resource, into);
     }
     if (of.name() == "services" && !resource.empty()) {
-        return keep(promoter::parse_services(of, resource), into.services);
+        return keep(promoter::parse_services(of, resource), into.services).and_then([&] {
+            return keep(promoter::parse_declarations(of), into.declared);
+        });
     }
     if (is_for_node(of)) {
         return fail(fmt::format("'{}' applies to all resources", of.name()), of.where,

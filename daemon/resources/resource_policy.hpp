@@ -40,6 +40,7 @@ struct resource_policy {
     std::vector<std::string> with{};
     std::vector<std::string> apart{};
     std::vector<std::string> after{};
+    promoter::service_declarations declared{};
 
     std::uint32_t rank_of(const std::string& node) const;
     bool excludes(const std::string& node) const;

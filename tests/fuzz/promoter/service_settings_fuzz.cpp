@@ -13,6 +13,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         return 0;
     }
     const settings::statement services{{"services"}, "f:1", true, *std::move(document)};
+    if (const auto declared = promoter::parse_declarations(services);
+        !declared && declared.error().where.empty()) {
+        std::abort();
+    }
     const auto steps = promoter::parse_services(services, "r0");
     if (!steps) {
         if (steps.error().where.empty()) {
