@@ -281,11 +281,11 @@ class Node:
                          f"{done.stdout}")
         return done.stdout
 
-    def on_terminal(self, *words):
+    def on_terminal(self, *words, seconds=3):
         ours, its = os.openpty()
         with open(ours, "rb", buffering=0) as screen:
             with open(its, "wb") as terminal, contextlib.suppress(Failed):
-                subprocess.run(self.command("NO_COLOR=1", "timeout", "3", *words), check=False,
+                subprocess.run(self.command("NO_COLOR=1", "timeout", seconds, *words), check=False,
                                stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal)
             text = b""
             with contextlib.suppress(OSError):  # the end of a terminal is an error
