@@ -93,7 +93,13 @@ class Site:
         done = self.try_add(node, resource, recipe, *options)
         if done.returncode != 0:
             raise Failed(f"{node.name}: lockstep add {resource}: exit {done.returncode}\n{done.stdout}")
+        self.record(node, resource)
         return done.stdout
+
+    def record(self, primary, resource):
+        """Under Pacemaker the administrator does that after lockstep add."""
+        if not any("record" in each for each in self.status(primary)["resources"] if each["name"] == resource):
+            primary.run("lockstep", "create", resource, "--in-sync", primary.name)
 
     def verdict(self, resource, node=None):
         """The last line that lockstep status shows a person for the resource."""
@@ -125,6 +131,7 @@ def server_cluster(name, stage, replicas=2, pacemaker=False, before_boot=lambda 
             for node in site.nodes:
                 put_agent(node)
                 node.put(CIB[1:], first_cib(cluster, {}, {}))
+                node.put("etc/lockstep.conf", "common { promotion pacemaker; }\n")
         before_boot(site)
         site.start(pacemaker)
         yield site
