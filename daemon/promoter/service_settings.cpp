@@ -360,6 +360,14 @@ result<std::vector<service_step>> parse_services(const settings::statement& serv
     return steps;
 }
 
+std::span<const std::string_view> service_keywords() {
+    return words_of_services;
+}
+
+std::span<const std::string_view> step_options() {
+    return rules;
+}
+
 std::vector<std::string> units_of(std::span<const service_step> steps) {
     std::vector<std::string> all;
     for (const service_step& step : steps) {

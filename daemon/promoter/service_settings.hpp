@@ -16,6 +16,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -113,6 +114,10 @@ result<std::vector<service_step>> parse_services(const settings::statement& serv
 
 // The other statements of the same block.
 result<service_declarations> parse_declarations(const settings::statement& services);
+
+// The keywords of that block, and the options that it shares with the block of a step.
+std::span<const std::string_view> service_keywords();
+std::span<const std::string_view> step_options();
 
 // The units of systemd that these steps run, by `unit` or by the agent lockstep:service.
 std::vector<std::string> units_of(std::span<const service_step> steps);

@@ -200,6 +200,10 @@ const resource_policy& policies::of(const std::string& resource) const {
     return found != resources_.end() ? found->second : common_;
 }
 
+std::span<const std::string_view> policy_keywords() {
+    return words;
+}
+
 std::string_view name_of(promotion by) {
     return by == promotion::self ? "self" : by == promotion::pacemaker ? "pacemaker" : "manual";
 }

@@ -10,7 +10,9 @@
 
 #include <chrono>
 #include <map>
+#include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "daemon/promoter/service_settings.hpp"
@@ -27,6 +29,9 @@ enum class promotion : std::uint8_t {
 
 // As lockstep.conf spells it.
 std::string_view name_of(promotion by);
+
+// Those of the sections `common` and `resource`.
+std::span<const std::string_view> policy_keywords();
 
 struct resource_policy {
     promotion by = promotion::manual;

@@ -27,6 +27,7 @@ constexpr std::string_view ends_of_words = " \t\r\n\v\f{};#\"";
 struct piece {
     enum class kind : std::uint8_t { word, open, close, semicolon, end } is = kind::end;
     std::string word;
+    spelling written{};
 };
 
 class reader {
@@ -51,7 +52,8 @@ public:
                     fmt::format("a statement begins with a word, not with '{}'", sign(*next)),
                     place());
             }
-            auto made = rest_of({{std::move(next->word)}, place(), false, {}}, depth);
+            auto made =
+                rest_of({{std::move(next->word)}, place(), false, {}, {next->written}}, depth);
             if (!made) {
                 return tl::unexpected(made.error());
             }
@@ -69,6 +71,7 @@ private:
             switch (next->is) {
             case piece::kind::word:
                 of.words.push_back(std::move(next->word));
+                of.spellings.push_back(next->written);
                 break;
             case piece::kind::semicolon:
                 return of;
@@ -94,7 +97,14 @@ private:
     }
 
     result<piece> take() {
+        const std::size_t left = text_.size();
+        const int line = line_;
+        skip_blanks();
+        const spelling written{text_.starts_with('"'), line != line_, left != text_.size()};
         auto next = take_of_any_length();
+        if (next) {
+            next->written = written;
+        }
         if (next && next->word.size() > word_bytes_max) {
             return fail(fmt::format("the word '{}' has {} bytes", config::excerpt(next->word),
                                     next->word.size()),
@@ -104,7 +114,6 @@ private:
     }
 
     result<piece> take_of_any_length() {
-        skip_blanks();
         if (text_.empty()) {
             return piece{};
         }
@@ -189,22 +198,30 @@ private:
 } // namespace
 
 result<std::vector<statement>> parse_document(std::string_view text, const std::string& file) {
-    return reader(without_byte_order_mark(text), file).block(0);
+    const auto plain = plain_text(std::string(text), file);
+    return plain ? reader(*plain, file).block(0) : tl::unexpected(plain.error());
 }
 
-result<std::vector<statement>> read_document(const std::string& file) {
+result<std::string> read_source(const std::string& file) {
     const owned_fd input(::open(file.c_str(), O_RDONLY | O_CLOEXEC));
     if (!input.valid()) {
         if (errno == ENOENT) {
-            return std::vector<statement>{};
+            return std::string();
         }
         return fail_errno(errno, "cannot be opened", file);
     }
-    const auto text = read_text(input.get(), file);
+    return read_text(input.get(), file);
+}
+
+result<std::vector<statement>> read_document(const std::string& file) {
+    const auto text = read_source(file);
     return text ? parse_document(*text, file) : tl::unexpected(text.error());
 }
 
 result<std::string> value_of(const statement& of) {
+    if (of.spellings.size() > 2 && of.spellings[2].begins_line) {
+        return fail(fmt::format("'{}' has one value", of.name()), of.where, "add the missing ;");
+    }
     if (of.words.size() != 2 || of.has_block) {
         return fail(fmt::format("'{}' has one value", of.name()), of.where,
                     fmt::format("write: {} VALUE;", of.name()));

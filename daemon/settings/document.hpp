@@ -22,11 +22,19 @@
 
 namespace lockstep::settings {
 
+// How a word was written. It has no bearing on the meaning, but shows likely mistakes.
+struct spelling {
+    bool is_quoted = false;
+    bool begins_line = false;
+    bool follows_blank = true;
+};
+
 struct statement {
     std::vector<std::string> words; // at least one
     std::string where;              // FILE:LINE of the first
     bool has_block = false;
     std::vector<statement> block;
+    std::vector<spelling> spellings{}; // of each word, if the statement was parsed
 
     const std::string& name() const { return words.front(); }
 };
@@ -36,9 +44,10 @@ constexpr int depth_max = 8;
 // Linux passes no longer argument to a program.
 constexpr std::size_t word_bytes_max = std::size_t{128} << 10U;
 
-// `file`: for messages only. An error names the place.
+// `text`: the bytes of a file, with any line ends. `file`: for messages only.
 result<std::vector<statement>> parse_document(std::string_view text, const std::string& file);
 // A file that is not there is an empty one.
+result<std::string> read_source(const std::string& file);
 result<std::vector<statement>> read_document(const std::string& file);
 
 // --- for those who read statements ---

@@ -60,10 +60,10 @@ result<std::string> read_file_unchanged(const std::string& path) {
 
 result<std::string> read_text(int descriptor, const std::string& name) {
     auto bytes = read_bytes(descriptor, name);
-    if (!bytes) {
-        return bytes;
-    }
-    std::string text = *std::move(bytes);
+    return bytes ? plain_text(*std::move(bytes), name) : bytes;
+}
+
+result<std::string> plain_text(std::string text, const std::string& name) {
     if (is_utf16(text)) {
         return fail("'" + name + "' is written in UTF-16", {},
                     "save it as UTF-8, or: iconv -f UTF-16 -t UTF-8 " + name);
