@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <qb/qblog.h>
 
+#include "daemon/process/printable.hpp"
 #include "daemon/repeat_limit.hpp"
 
 namespace lockstep::daemon {
@@ -33,7 +34,8 @@ repeat_limit& repeats() {
     return limit;
 }
 
-void log(int priority, const std::string& line) {
+void log(int priority, const std::string& text) {
+    const std::string line = printable(text);
     qb_log_from_external_source("lockstepd", "lockstepd", "%s", static_cast<std::uint8_t>(priority),
                                 0, 0, line.c_str());
     const auto now = std::chrono::system_clock::now().time_since_epoch();

@@ -7,6 +7,7 @@
 #include <cerrno>
 #include <filesystem>
 
+#include "daemon/settings/secrets.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/owned_fd.hpp"
 
@@ -63,6 +64,10 @@ file_set files_of(const version_store& store, std::uint64_t id) {
 
 } // namespace
 
+std::uint32_t safe_mode(const stored_file& file) {
+    return file.mode & (settings::has_secret(file.content) ? 0700U : 0777U);
+}
+
 file_set installed_files(const version_store& store) {
     return files_of(store, store.load_progress().id);
 }
@@ -86,10 +91,12 @@ result<std::vector<std::string>> local_edits(const file_set& previous, const fil
 
 result<> write_files(const file_set& previous, const file_set& wanted, const root_files& roots) {
     for (const auto& [path, file] : wanted) {
-        if (read_stored_file(path).value_or(std::nullopt) == file) {
+        const auto present = read_stored_file(path).value_or(std::nullopt);
+        const stored_file next{safe_mode(file) & (present ? present->mode : 0777U), file.content};
+        if (present == next) {
             continue;
         }
-        if (auto written = write_file(resolved(path), file, 0755); !written) {
+        if (auto written = write_file(resolved(path), next, 0755); !written) {
             return written;
         }
     }

@@ -18,8 +18,11 @@ file_set installed_files(const version_store& store);
 // The paths that would be replaced or removed, and whose content is in neither version.
 result<std::vector<std::string>> local_edits(const file_set& previous, const file_set& wanted);
 
-// A file of `previous` is removed only if the configuration would otherwise still include it. Other
-// files are never removed.
+// The mode of a file that seems to hold a secret gives access only to its owner.
+std::uint32_t safe_mode(const stored_file& file);
+
+// No mode is widened. A file of `previous` is removed only if the configuration would otherwise
+// still include it. Other files are never removed.
 result<> write_files(const file_set& previous, const file_set& wanted, const root_files& roots);
 
 // Saves copies of the local edits first.

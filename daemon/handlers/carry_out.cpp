@@ -7,6 +7,9 @@
 
 #include <fmt/format.h>
 
+#include "daemon/process/shell.hpp"
+#include "daemon/settings/secrets.hpp"
+
 namespace lockstep::handlers {
 
 namespace {
@@ -35,18 +38,22 @@ public:
     }
 
 private:
-    daemon::child_end run(std::vector<std::string> words, std::string input = {}) {
-        const auto limit = reset_ ? std::min(plan_.limit, last_words) : plan_.limit;
-        return node_.run({std::move(words),
-                          std::move(input),
-                          {fmt::format("LOCKSTEP_HANDLER={}", entry_of(at_.what).name)},
-                          limit});
+    // Commands are named in the log and in mails.
+    static std::string shown(const std::string& command) {
+        return settings::mask_command(command).text;
+    }
+
+    daemon::child_end run(daemon::program what) {
+        what.limit = reset_ ? std::min(plan_.limit, last_words) : plan_.limit;
+        what.environment.push_back(fmt::format("LOCKSTEP_HANDLER={}", entry_of(at_.what).name));
+        return node_.run(what);
     }
 
     bool is_fulfilled(const std::string& command) {
-        const daemon::child_end end = run({"/bin/sh", "-c", command});
+        const daemon::child_end end = run(daemon::shell_program(command));
         if (end.exit_code != 0) {
-            done_.push_back(fmt::format("refused, for '{}' failed: {}", command, end.text()));
+            done_.push_back(
+                fmt::format("refused, for '{}' failed: {}", shown(command), end.text()));
         }
         return end.exit_code == 0;
     }
@@ -60,7 +67,7 @@ private:
         // After these two handlers the node's data are discarded, so a sync would save nothing.
         if (what.what == action::demote && at_.what != handler::pri_lost &&
             at_.what != handler::pri_lost_after_sb) {
-            run({"/usr/lib/drbd/scripts/drbd-service-shim.sh", "sync", at_.resource});
+            run({{"/usr/lib/drbd/scripts/drbd-service-shim.sh", "sync", at_.resource}, {}, {}});
         }
         switch (what.what) {
         case action::nothing:
@@ -79,17 +86,21 @@ private:
             reset_ = what.what == action::reboot ? reset_kind::boot_again : reset_kind::stay_off;
             break;
         default:
-            if (const auto end = run(command_of(what, at_)); end.exit_code != 0) {
+            if (const auto end =
+                    run(what.what == action::run ? daemon::shell_program(what.command)
+                                                 : daemon::program{command_of(what, at_), {}, {}});
+                end.exit_code != 0) {
                 trouble = end.text();
             }
         }
-        const std::string name = what.command.empty() ? std::string(sentence_of(what.what))
-                                                      : fmt::format("'{}' was run", what.command);
-        done_.push_back(trouble.empty()
-                            ? name
-                            : fmt::format("{} failed: {}",
-                                          what.command.empty() ? word_of(what.what) : what.command,
-                                          trouble));
+        const std::string name = what.command.empty()
+                                     ? std::string(sentence_of(what.what))
+                                     : fmt::format("'{}' was run", shown(what.command));
+        done_.push_back(trouble.empty() ? name
+                                        : fmt::format("{} failed: {}",
+                                                      what.command.empty() ? word_of(what.what)
+                                                                           : shown(what.command),
+                                                      trouble));
         return trouble.empty();
     }
 
@@ -97,10 +108,9 @@ private:
         const notice what = notice_of(at_, done_);
         node_.log(entry_of(at_.what).alarming, what.line);
         for (const addressee& each : plan_.notify) {
-            const daemon::program delivery = delivery_of(what, each);
-            const auto end = run(delivery.words, delivery.input);
+            const auto end = run(delivery_of(what, each));
             if (end.exit_code != 0) {
-                node_.log(true, fmt::format("{} was not told: {}", each.to, end.text()));
+                node_.log(true, fmt::format("{} was not told: {}", shown(each.to), end.text()));
             }
         }
     }

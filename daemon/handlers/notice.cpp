@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/process/shell.hpp"
+
 namespace lockstep::handlers {
 
 notice notice_of(const occasion& what, const std::vector<std::string>& done) {
@@ -28,7 +30,9 @@ daemon::program delivery_of(const notice& what, const addressee& to) {
                 fmt::format("To: {}\nSubject: {}\n\n{}", to.to, what.subject, what.text),
                 {}};
     }
-    return {{"/bin/sh", "-c", to.to}, what.subject + "\n\n" + what.text, {}};
+    daemon::program made = daemon::shell_program(to.to);
+    made.input = what.subject + "\n\n" + what.text;
+    return made;
 }
 
 } // namespace lockstep::handlers

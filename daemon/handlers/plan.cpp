@@ -108,8 +108,6 @@ std::vector<std::string> command_of(const step& what, const occasion& at) {
         return {"drbdadm", "secondary", "--force", at.resource};
     case action::connect:
         return {"drbdadm", "connect", at.resource};
-    case action::run:
-        return {"/bin/sh", "-c", what.command};
     default:
         return {};
     }

@@ -27,7 +27,7 @@ plan decide_event(const std::string& event, const std::string& resource, const r
 // all.
 plan with_unknown_rules();
 
-// The program of a step; empty: it is none that a program does.
+// The call of drbdadm for a step; empty: drbdadm does not carry it out.
 std::vector<std::string> command_of(const step& what, const occasion& at);
 
 // The plan in words, a line each.

@@ -15,6 +15,7 @@
 
 #include "agent/daemon_client/client.hpp"
 #include "daemon/apply/collection.hpp"
+#include "daemon/apply/installation.hpp"
 #include "daemon/apply/version_store.hpp"
 #include "daemon/lockstep/version_text.hpp"
 #include "daemon/process/printable.hpp"
@@ -70,6 +71,9 @@ result<applied_state> ask_for_state() {
 }
 
 apply::version next_version(const applied_state& state, apply::file_set files) {
+    for (auto& [path, file] : files) {
+        file.mode = apply::safe_mode(file); // a node of 0.3.0 installs the mode as it is
+    }
     std::random_device random;
     return {state.daemon.at("number").get<std::uint64_t>() + 1,
             (std::uint64_t{random()} << 32U | random()) | 1U,

@@ -157,6 +157,13 @@ private:
             text += "[the rest of the difference is not shown]\n";
         }
         findings_["difference"] = text;
+        for (const auto& [path, file] : after) {
+            if (const auto old = before.find(path);
+                old != before.end() && old->second.mode != file.mode) {
+                add("actions", fmt::format("the mode of {} would change from {:04o} to {:04o}",
+                                           path, old->second.mode, file.mode));
+            }
+        }
         for (const auto& [path, file] : in_use) {
             if (!wanted_.files.contains(path)) {
                 add("warnings", path + " is not part of this version, and stays on this node");

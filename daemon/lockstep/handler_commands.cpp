@@ -13,6 +13,7 @@
 #include "agent/daemon_client/client.hpp"
 #include "daemon/handlers/plan.hpp"
 #include "daemon/handlers/this_node.hpp"
+#include "daemon/settings/secrets.hpp"
 
 namespace lockstep::daemon {
 
@@ -95,7 +96,11 @@ int handler_commands::fence_peer() const {
 int handler_commands::respond(handlers::handler to) const {
     const handlers::occasion at = handlers::read_occasion(
         to, name_of_this_node(), resource_, [](const char* name) { return std::getenv(name); });
-    const auto rules = settings::read_document(settings_file_).and_then(handlers::read_rules);
+    const auto rules = settings::read_source(settings_file_).and_then([this](const auto& text) {
+        return settings::parse_document(text, settings_file_)
+            .and_then(handlers::read_rules)
+            .map_error([&text](const error& why) { return settings::without_secrets(why, text); });
+    });
     const handlers::plan plan =
         rules ? handlers::decide(at, *rules) : handlers::with_unknown_rules();
     handlers::this_node node;

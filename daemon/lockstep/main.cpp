@@ -19,6 +19,7 @@
 #include "daemon/lockstep/handler_commands.hpp"
 #include "daemon/lockstep/move_commands.hpp"
 #include "daemon/lockstep/status_view.hpp"
+#include "daemon/process/printable.hpp"
 
 namespace {
 
@@ -29,7 +30,7 @@ using daemon::verb;
 constexpr int code_no_answer = 1;
 
 int complain(const std::string& text) {
-    fmt::print(stderr, "lockstep: {}\n", text);
+    fmt::print(stderr, "lockstep: {}\n", daemon::printable(text));
     return code_no_answer;
 }
 
@@ -95,7 +96,7 @@ int run(const request& what, const client_options& how) {
     if (!text) {
         return complain(text.error().text());
     }
-    fmt::print("{}", *text);
+    fmt::print("{}", how.as_json ? *text : daemon::printable(*text));
     return 0;
 }
 

@@ -192,7 +192,7 @@ void notifier::deliver(const std::vector<notice>& batch, const handlers::plan& h
     const handlers::notice message = message_of(env_.cluster.name, batch);
     for (const handlers::addressee& each : how.notify) {
         program what = handlers::delivery_of(message, each);
-        what.environment = {"LOCKSTEP_HANDLER=" + batch.front().event};
+        what.environment.push_back("LOCKSTEP_HANDLER=" + batch.front().event);
         what.limit = how.limit;
         const auto ended = [this, &made, subject = message.subject,
                             where = batch.front().event](const child_end& end) {

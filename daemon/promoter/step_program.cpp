@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "daemon/process/shell.hpp"
+
 namespace lockstep::promoter {
 
 namespace {
@@ -172,10 +174,11 @@ daemon::program program_for(const service_step& step, verb what, bool is_probe,
             *agent, limit_of(step, what), recurs ? step.monitor_interval : std::chrono::seconds(0));
     } else {
         const auto& command = std::get<command_step>(step.what);
-        made.words = {"/bin/sh", "-c",
-                      what == verb::start  ? command.start
-                      : what == verb::stop ? command.stop
-                                           : command.monitor};
+        const daemon::program shell = daemon::shell_program(what == verb::start  ? command.start
+                                                            : what == verb::stop ? command.stop
+                                                                                 : command.monitor);
+        made.words = shell.words;
+        made.environment = shell.environment;
     }
     return made;
 }

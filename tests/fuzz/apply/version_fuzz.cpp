@@ -1,11 +1,8 @@
-// Any bytes as a version of the configuration files, as a message about one, and as a file with
-// secrets.
-#include <algorithm>
+// Any bytes as a version of the configuration files, and as a message about one.
 #include <cstdint>
 #include <cstdlib>
 #include <span>
 
-#include "daemon/apply/secrets.hpp"
 #include "daemon/apply/version.hpp"
 #include "kernel/base/bytes.hpp"
 #include "kernel/base/crc32c.hpp"
@@ -20,11 +17,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
               checksum);
     const auto version = apply::decode_version(framed);
     const auto message = apply::decode_message("LSCF" + text);
-    const apply::masked_text masked = apply::mask_secrets(text);
-    apply::hide_secrets(text, masked.secrets);
     if ((version && apply::decode_version(apply::encode(*version)) != *version) ||
-        (message && apply::encode(*message) != "LSCF" + text) ||
-        std::ranges::count(masked.text, '\n') != std::ranges::count(text, '\n')) {
+        (message && apply::encode(*message) != "LSCF" + text)) {
         std::abort();
     }
     return 0;

@@ -1,10 +1,9 @@
-// Versions of the configuration files: their bytes, their installation in a directory, and secrets.
+// Versions of the configuration files: their bytes, their installation in a directory, and modes.
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 
 #include "daemon/apply/installation.hpp"
-#include "daemon/apply/secrets.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -113,24 +112,19 @@ void ten_versions_are_kept_and_one_that_may_still_be_chosen(void**) {
     assert_true(here.store.load(13).has_value());
 }
 
-void secrets_are_masked_wherever_they_stand(void**) {
-    for (const char* const text :
-         {"net { shared-secret \"hun;ter}2\"; }", "shared-secret\n  hunter2;", "passwd hunter2;",
-          "\"password\" \"hunter2\";", "# old Password: hunter2", "api_key hunter2;",
-          "start \"mysql --password=\\\"a\\\" hunter2\";", "start \"MYSQL_PWD=hunter2 mysql\";",
-          "notify command \"curl https://me:hunter2@example.org/\";", "shared-secret \"hunter2"}) {
-        const masked_text masked = mask_secrets(std::string(text) + "\n;\nport 7;\n");
-        if (masked.text.find("ter") != std::string::npos || masked.secrets.empty()) {
-            fail_msg("%s", masked.text.c_str());
-        }
-        assert_true(masked.text.ends_with("\n;\nport 7;\n"));
-    }
-    const char* const plain = "command keeper { start \"monkey\"; } # authors\n";
-    assert_string_equal(mask_secrets(plain).text.c_str(), plain);
-    assert_string_equal(
-        hide_secrets("f:1: ';' expected, but got 'horse'", mask_secrets("secret a horse;").secrets)
-            .c_str(),
-        "f:1: ';' expected, but got '***'");
+void no_mode_is_widened_and_a_secret_is_for_root_only(void**) {
+    const node here;
+    here.installs(here.stored(1, {{"private.res", "one"}}));
+    version next = here.stored(2, {});
+    next.files[here.top + "/d/private.res"] = {0644, "# two"};
+    next.files[here.top + "/d/public.res"] = {0644, "# shared-secret \"...\";"};
+    next.files[here.roots.settings] = {0644, "a { test_passwd hunter2; }"};
+    assert_true(here.store.save(next).has_value());
+    here.installs(next);
+    const file_set now = collect(here.roots).value();
+    assert_int_equal(now.at(here.top + "/d/private.res").mode, 0600);
+    assert_int_equal(now.at(here.top + "/d/public.res").mode, 0644);
+    assert_int_equal(now.at(here.roots.settings).mode, 0600);
 }
 
 } // namespace
@@ -142,7 +136,7 @@ int main() {
         cmocka_unit_test(local_edits_are_copied_before_they_are_replaced_or_removed),
         cmocka_unit_test(an_interrupted_installation_is_completed),
         cmocka_unit_test(ten_versions_are_kept_and_one_that_may_still_be_chosen),
-        cmocka_unit_test(secrets_are_masked_wherever_they_stand),
+        cmocka_unit_test(no_mode_is_widened_and_a_secret_is_for_root_only),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -26,7 +26,10 @@ error failure(const char* what) {
 class recorded_node final : public node_ports {
 public:
     daemon::child_end run(const daemon::program& what) override {
-        const std::string line = fmt::format("{}", fmt::join(what.words, " "));
+        // The shell has its command in the environment.
+        const std::string line = what.words.front() == "/bin/sh"
+                                     ? what.environment.front()
+                                     : fmt::format("{}", fmt::join(what.words, " "));
         acts.push_back(line);
         inputs.push_back(what.input);
         limits.push_back(what.limit);
@@ -127,8 +130,9 @@ void only_what_is_required_refuses_a_resync(void**) {
                              " require \"snapshot\"; then run \"prepare\"; } }";
     recorded_node good;
     assert_int_equal(carry_out_by(text, handler::before_resync_target, good), 0);
-    assert_string_equal(good.in_order().c_str(),
-                        "/bin/sh -c snapshot | /bin/sh -c prepare | log | sendmail -i -t");
+    assert_string_equal(
+        good.in_order().c_str(),
+        "LOCKSTEP_COMMAND=snapshot | LOCKSTEP_COMMAND=prepare | log | sendmail -i -t");
     recorded_node harmless;
     harmless.failing = {"prepare", "sendmail"};
     assert_int_equal(carry_out_by(text, handler::before_resync_target, harmless), 0);
@@ -136,8 +140,15 @@ void only_what_is_required_refuses_a_resync(void**) {
     recorded_node bad;
     bad.failing = {"snapshot"};
     assert_int_equal(carry_out_by(text, handler::before_resync_target, bad), 1);
-    assert_string_equal(bad.in_order().c_str(), "/bin/sh -c snapshot | log | sendmail -i -t");
+    assert_string_equal(bad.in_order().c_str(), "LOCKSTEP_COMMAND=snapshot | log | sendmail -i -t");
     assert_true(bad.has_logged("refused, for 'snapshot' failed"));
+    recorded_node discreet;
+    discreet.failing = {"hunter2"};
+    carry_out_by(R"(handlers { notify command "curl -u me:hunter2 x"; before-resync-target {
+                    require "mysql -phunter2"; } })",
+                 handler::before_resync_target, discreet);
+    assert_true(discreet.has_logged("'mysql -p***' failed"));
+    assert_false(discreet.has_logged("hunter2"));
 }
 
 void programs_have_their_limit(void**) {

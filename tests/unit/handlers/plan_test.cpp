@@ -101,9 +101,8 @@ void a_step_is_a_command_for_its_resource_or_volume(void**) {
     assert_true(words(action::detach) == (list{"drbdadm", "detach", "r0/1"}));
     assert_true(words(action::demote) == (list{"drbdadm", "secondary", "--force", "r0"}));
     assert_true(words(action::connect) == (list{"drbdadm", "connect", "r0"}));
-    assert_true(words(action::run) == (list{"/bin/sh", "-c", "x y"}));
-    for (const action each :
-         {action::nothing, action::look, action::fence_self, action::reboot, action::power_off}) {
+    for (const action each : {action::nothing, action::run, action::look, action::fence_self,
+                              action::reboot, action::power_off}) {
         assert_true(words(each).empty());
     }
 }
