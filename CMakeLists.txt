@@ -71,7 +71,7 @@ set(LOCKSTEP_ROOMS
     daemon/loop daemon/process daemon/mounts
     daemon/cib daemon/corosync daemon/engines daemon/fencing daemon/promoter daemon/facts
     daemon/store daemon/control daemon/handlers daemon/fence_handlers daemon/scores daemon/forecast
-    daemon/resources daemon/apply daemon/address daemon/supervision daemon/probes
+    daemon/resources daemon/lint daemon/apply daemon/address daemon/supervision daemon/probes
     daemon/cman daemon/doctor daemon/setup daemon/recipe daemon/takeover
     daemon
     ocf conf doc/man)

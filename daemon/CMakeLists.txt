@@ -14,7 +14,7 @@ add_executable(lockstepd blocked_daemon.cpp configuration_watch.cpp daemon_runne
                missing_handlers.cpp node_daemon.cpp node_supervisor.cpp pacemaker_follower.cpp random.cpp
                resource_table.cpp service_manager.cpp status.cpp
                node/apply_commands.cpp node/apply_helper.cpp node/move_preview.cpp node/notifier.cpp node/remote_orders.cpp node/task_relay.cpp
-               node/shutdown_order.cpp
+               node/settings_warnings.cpp node/shutdown_order.cpp
                node/version_follower.cpp node/arbiter_host.cpp node/corosync_listener.cpp node/engine_listener.cpp node/environment.cpp
                node/fence_peer_calls.cpp node/fencing_service.cpp node/group_link.cpp node/node_configuration.cpp
                node/node_notes.cpp node/pacemaker_refusal.cpp node/pacemaker_wishes.cpp node/pending_requests.cpp
@@ -22,7 +22,7 @@ add_executable(lockstepd blocked_daemon.cpp configuration_watch.cpp daemon_runne
 target_include_directories(lockstepd PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstepd PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstepd PRIVATE kernel_base agent_config agent_drbdadm daemon_apply daemon_arbiter daemon_control
-                      daemon_handlers
+                      daemon_handlers daemon_lint
                       daemon_corosync daemon_engines daemon_fencing daemon_placement daemon_promoter daemon_resources daemon_settings
                       daemon_probes daemon_supervision daemon_store fmt::fmt PkgConfig::LIBSYSTEMD
                       nlohmann_json::nlohmann_json CLI11::CLI11)
@@ -57,7 +57,7 @@ target_include_directories(lockstep-setup PRIVATE ${CMAKE_BINARY_DIR}/rooms/lock
                            ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstep-setup PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstep-setup PRIVATE kernel_base kernel_tls agent_config agent_drbdadm daemon_cib
-                      agent_drbdmon daemon_cman daemon_doctor daemon_fencing daemon_process daemon_promoter
+                      agent_drbdmon daemon_cman daemon_doctor daemon_fencing daemon_lint daemon_process daemon_promoter
                       daemon_resources daemon_settings daemon_setup daemon_store daemon_apply daemon_handlers daemon_recipe
                       fmt::fmt nlohmann_json::nlohmann_json CLI11::CLI11)
 lockstep_room_options(lockstep-setup)

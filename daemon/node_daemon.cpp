@@ -1,6 +1,7 @@
 #include "daemon/node_daemon.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
@@ -98,7 +99,11 @@ node_supervisor::parts node_daemon::supervisor_parts() {
             [this] { reload(); },
             [this]() -> fencing::fencer& { return fencing_.fencer(); },
             [this] { return group_.corosync_pid(); },
-            [this] { return versions_.faults(); }};
+            [this] {
+                std::vector<supervision::fault> all = versions_.faults();
+                std::ranges::copy(configuration_.warnings(), std::back_inserter(all));
+                return all;
+            }};
 }
 
 request_router::parts node_daemon::request_parts() {

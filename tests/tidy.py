@@ -39,6 +39,7 @@ FUZZERS = {
     "daemon/fencing/cluster_conf.hpp": "fencing/cluster_conf_fuzz.cpp",
     "daemon/fencing/settings.hpp": "fencing/fencing_settings_fuzz.cpp",
     "daemon/forecast/scheduler_report.hpp": "cib/scheduler_report_fuzz.cpp",
+    "daemon/lint/mistakes.hpp": "lint/mistakes_fuzz.cpp",
     "daemon/promoter/collective_unit.hpp": "promoter/collective_unit_fuzz.cpp",
     "daemon/promoter/service_settings.hpp": "promoter/service_settings_fuzz.cpp",
     "daemon/recipe/recipe.hpp": "recipe/recipe_fuzz.cpp",

@@ -17,6 +17,9 @@ void check_files(const setup& all, findings& into) {
         if (each.has_secret && (each.mode & read_by_others) != 0) {
             into.error(each.path, "the file contains a password, and others can read it",
                        fmt::format("chmod 600 {}", each.path));
+        } else if (each.seems_secret && (each.mode & read_by_others) != 0) {
+            into.warning(each.path, "the file seems to contain a password, and others can read it",
+                         fmt::format("chmod 600 {}", each.path));
         }
     }
     for (const std::string& each : all.missing_programs) {

@@ -19,7 +19,8 @@ struct file_on_disk {
     std::string path;
     unsigned mode = 0; // permissions
     bool is_roots = true;
-    bool has_secret = false; // a password or key is in it
+    bool has_secret = false;   // a password or key is in it
+    bool seems_secret = false; // by the guess of daemon/settings/secrets.hpp
 };
 
 // A unit of systemd that a configuration names as a service, though it only stands for others.

@@ -1,6 +1,7 @@
 #include "daemon/lockstep/apply_here.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <iostream>
 #include <iterator>
 #include <set>
@@ -133,10 +134,19 @@ private:
                                    [](const auto& each) { return each.first; });
         }
         const apply::file_set before = files_at(paths);
+        note_accepted_settings(previous.empty() ? before : previous);
         return apply::enter_private_view(paths)
             .and_then([&] { return apply::write_files(previous, wanted_.files, roots_of(how_)); })
             .and_then([&] { return apply::collect(roots_of(how_)); })
             .map([&](const apply::file_set& in_use) { describe(before, files_at(paths), in_use); });
+    }
+
+    // Before the first version, only the nodes without the edit can tell what is new.
+    void note_accepted_settings(const apply::file_set& files) {
+        std::error_code ignored; // the path is then used as it is
+        const auto found =
+            files.find(std::filesystem::absolute(how_.files.lockstep, ignored).lexically_normal());
+        checked_files_.accepted_settings = found != files.end() ? found->second.content : "";
     }
 
     static apply::file_set files_at(const std::set<std::string>& paths) {
@@ -241,7 +251,7 @@ private:
 
     void check_as_doctor() {
         doctor::findings found;
-        const doctor::setup all = read_setup(drbdadm::node_name(), how_.files, found);
+        const doctor::setup all = read_setup(drbdadm::node_name(), checked_files_, found);
         doctor::examine(all, found);
         for (const doctor::finding& each : found.all()) {
             add(each.severity == doctor::severity::error ? "errors" : "warnings", each.what.text());
@@ -249,6 +259,7 @@ private:
     }
 
     const apply_here_options& how_;
+    setup_files checked_files_ = how_.files;
     const apply::version_store store_;
     apply::version wanted_;
     nlohmann::json findings_ = nlohmann::json::object();

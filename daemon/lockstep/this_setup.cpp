@@ -28,12 +28,14 @@
 #include "daemon/fencing/agent_run.hpp"
 #include "daemon/fencing/settings.hpp"
 #include "daemon/handlers/rules.hpp"
+#include "daemon/lint/agents.hpp"
 #include "daemon/lockstep/lvm_filter.hpp"
 #include "daemon/lockstep/this_host.hpp"
 #include "daemon/mounts/mount_table.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/promoter/collective_unit.hpp"
 #include "daemon/resources/resource_policy.hpp"
+#include "daemon/settings/secrets.hpp"
 #include "daemon/store/state_directory.hpp"
 #include "kernel/base/text_file.hpp"
 
@@ -56,7 +58,7 @@ public:
         read_drbd();
         check_policy_names();
         read_corosync();
-        check_policy_nodes();
+        check_for_mistakes();
         read_pacemaker();
         read_record();
         note_units();
@@ -68,7 +70,8 @@ public:
     }
 
 private:
-    void refuse(const error& why) {
+    void refuse(const error& unmasked) {
+        const error why = settings::without_secrets(unmasked, settings_text_);
         const bool needs_root = ::geteuid() != 0 && why.what.ends_with(std::strerror(EACCES));
         into_.error(why.where, why.what, needs_root ? "run lockstep doctor as root" : why.remedy);
     }
@@ -160,17 +163,26 @@ private:
         }
     }
 
-    void check_policy_nodes() {
-        for (const auto& [name, policy] : policies_.named()) {
-            for (const std::string& node : policy.exclude) {
-                if (made_.corosync && std::ranges::count(made_.corosync->nodes, node,
-                                                         &doctor::corosync_node::name) == 0) {
-                    into_.error(
-                        policy_places_[name],
-                        fmt::format("resource {} excludes {}, which corosync.conf does not list",
-                                    name, node),
-                        "spell the name as the nodelist does");
-                }
+    void check_for_mistakes() {
+        lint::surroundings around;
+        if (made_.corosync) {
+            for (const doctor::corosync_node& each : made_.corosync->nodes) {
+                around.nodes.push_back(each.name.empty() ? std::to_string(each.id) : each.name);
+            }
+        }
+        around.has_sendmail =
+            drbdadm::can_be_run("sendmail") || drbdadm::can_be_run("/usr/sbin/sendmail");
+        if (const auto document = settings::parse_document(settings_text_, from_.lockstep)) {
+            lint::ask_agents(*document, around);
+        }
+        auto accepted = lint::find_mistakes(from_.accepted_settings.value_or(settings_text_),
+                                            from_.lockstep, around);
+        for (const auto& each : lint::find_mistakes(settings_text_, from_.lockstep, around)) {
+            if (!lint::take_accepted(each, accepted) ||
+                each.kind == lint::mistake_kind::unknown_excluded_node) {
+                into_.error(each.what.where, each.what.what, each.what.remedy);
+            } else {
+                into_.warning(each.what.where, each.what.what, each.what.remedy);
             }
         }
     }
@@ -178,8 +190,9 @@ private:
     void note_file(const std::string& path, bool has_secret) {
         struct stat file_status = {};
         if (::stat(path.c_str(), &file_status) == 0 && S_ISREG(file_status.st_mode)) {
-            made_.files.push_back(
-                {path, file_status.st_mode & 07777U, file_status.st_uid == 0, has_secret});
+            made_.files.push_back({path, file_status.st_mode & 07777U, file_status.st_uid == 0,
+                                   has_secret,
+                                   settings::has_secret(read_file_unchanged(path).value_or(""))});
         }
     }
 
@@ -269,7 +282,10 @@ private:
     }
 
     void read_lockstep() {
-        const auto document = settings::read_document(from_.lockstep);
+        const auto document = settings::read_source(from_.lockstep).and_then([this](auto text) {
+            settings_text_ = std::move(text);
+            return settings::parse_document(settings_text_, from_.lockstep);
+        });
         if (!document) {
             refuse(document.error());
             return;
@@ -306,7 +322,12 @@ private:
                 std::any_of(each.options.begin(), each.options.end(),
                             [](const auto& option) { return option.first.starts_with("passw"); });
         }
-        note_file(made_.devices.source.empty() ? from_.lockstep : made_.devices.source, has_secret);
+        const bool is_elsewhere =
+            !made_.devices.source.empty() && made_.devices.source != from_.lockstep;
+        note_file(from_.lockstep, has_secret && !is_elsewhere);
+        if (is_elsewhere) {
+            note_file(made_.devices.source, has_secret);
+        }
     }
 
     static std::string systemctl(std::vector<std::string> words) {
@@ -425,6 +446,7 @@ private:
     const setup_files& from_;
     doctor::findings& into_;
     doctor::setup made_;
+    std::string settings_text_;
     policies policies_;
     std::set<std::string> secret_files_;
     std::set<std::string> unused_secrets_;             // their places

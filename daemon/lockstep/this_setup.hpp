@@ -1,6 +1,7 @@
 // The set-up of the cluster, as it is on this node.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "daemon/doctor/finding.hpp"
@@ -13,6 +14,9 @@ struct setup_files {
     std::string corosync = "/etc/corosync/corosync.conf";
     std::string lockstep = "/etc/lockstep.conf";
     std::string state_directory = "/var/lib/lockstepd";
+    // The lockstep.conf that the cluster has now, when a new one is checked. A likely mistake is
+    // then an error, unless this text has it too.
+    std::optional<std::string> accepted_settings{};
 };
 
 // As the host of that name has it. What can't be read is a finding, and left out.

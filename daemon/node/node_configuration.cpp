@@ -8,18 +8,26 @@
 
 #include "agent/config/sites.hpp"
 #include "daemon/log.hpp"
+#include "daemon/settings/secrets.hpp"
 
 namespace lockstep::daemon {
 
 using supervision::millisecond;
 
 result<> node_configuration::read() {
+    return settings::read_source(env_.settings.policy_file).and_then([this](const auto& text) {
+        return load(text).map_error(
+            [&text](const error& why) { return settings::without_secrets(why, text); });
+    });
+}
+
+result<> node_configuration::load(const std::string& text) {
     const auto configured = (was_read_ ? read_resources : read_resources_or_last_valid)(
         env_.settings.config_file, env_.own_name());
     if (!configured) {
         return tl::unexpected(configured.error());
     }
-    const auto document = settings::read_document(env_.settings.policy_file);
+    const auto document = settings::parse_document(text, env_.settings.policy_file);
     if (!document) {
         return tl::unexpected(document.error());
     }
@@ -40,7 +48,8 @@ result<> node_configuration::read() {
     if (auto rules = handlers::read_rules(*document)) {
         handler_rules_ = *std::move(rules);
     } else {
-        log_error("the previous notify settings stay in effect: " + rules.error().text());
+        log_error("the previous notify settings stay in effect: " +
+                  settings::without_secrets(rules.error(), text).text());
     }
     if (!configured->errors.empty()) {
         log_error(fmt::format("{}: resources with errors stay as they were\n{}",
@@ -54,6 +63,7 @@ result<> node_configuration::read() {
     }
     resources_.serve_only(names);
     shutdown_order_.follow(*wanted);
+    warnings_.examine(text, *document);
     was_read_ = true;
     return {};
 }

@@ -11,6 +11,7 @@
 #include "daemon/disk_report.hpp"
 #include "daemon/handlers/rules.hpp"
 #include "daemon/node/fencing_service.hpp"
+#include "daemon/node/settings_warnings.hpp"
 #include "daemon/node/shutdown_order.hpp"
 #include "daemon/resource_table.hpp"
 #include "daemon/supervision/messages.hpp"
@@ -21,7 +22,8 @@ class node_configuration {
 public:
     node_configuration(const node_environment& env, local_resources& resources,
                        fencing_service& fencing)
-        : env_(env), resources_(resources), fencing_(fencing), shutdown_order_(env.loop) {}
+        : env_(env), resources_(resources), fencing_(fencing), shutdown_order_(env.loop),
+          warnings_(env) {}
 
     // After an error everything is as it was. The first call may use the last valid drbd.conf.
     result<> read();
@@ -31,11 +33,13 @@ public:
     const handlers::rules& handler_rules() const { return handler_rules_; }
     // The hosts of drbd.conf that corosync does not list.
     const std::vector<supervision::fault>& unknown_hosts() const { return unknown_hosts_; }
+    const std::vector<supervision::fault>& warnings() const { return warnings_.faults(); }
     // These two read drbd.conf as it is now.
     std::set<std::string> resources_with(const std::string& handler) const;
     std::vector<disk_report> reports_on(const std::vector<engines::disk_loss>& lost) const;
 
 private:
+    result<> load(const std::string& text);
     void serve(const configured_resource& configured, const resource_policy& policy, bool dropped);
     std::optional<unsigned> home_site_of(const configured_resource& configured) const;
     void warn_of_unknown_host(const std::string& resource, const std::vector<std::string>& names);
@@ -45,6 +49,7 @@ private:
     local_resources& resources_;
     fencing_service& fencing_;
     shutdown_order shutdown_order_;
+    settings_warnings warnings_;
     bool was_read_ = false;
     std::chrono::milliseconds score_delay_{};
     std::string watchdog_;

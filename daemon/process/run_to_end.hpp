@@ -14,6 +14,8 @@ struct finished_program {
     bool good() const { return end.exit_code == 0; }
 };
 
-finished_program run_to_end(const program& what);
+// A program that prints more than that is killed.
+finished_program run_to_end(const program& what,
+                            std::size_t output_bytes_max = std::size_t{256} << 20U);
 
 } // namespace lockstep::daemon

@@ -144,6 +144,11 @@ WRONG = [
     ("lockstep", "^", "resource r0 { promotion self; }", "error", "lockstepd and Pacemaker promote it"),
     ("lockstep", "^", "fencing { node beta { agent fence_nobody; } }", "error",
      "fence_nobody does not exist"),
+    ("lockstep", "^", "resource r0 { prefer Alpha; }", "warning", "lockstep:1", "'Alpha'", "alpha beta"),
+    ("lockstep", "^", "resource r0 { exclude Alpha; }", "error", "lockstep:1", "does not list"),
+    ("lockstep", "^", "resource r0 { prefer alpha\nexclude beta; }", "warning", "missing ;"),
+    ("lockstep", "^", 'handlers { notify command "curl -u me:hunter2 x"; }', "warning", "chmod 600"),
+    ("lockstep", "^", "password=hunter2;", "error", "'password=***'"),
     ("lockstep", "^", "promotion self;", "error", "lockstep:1"),
 ]
 

@@ -1,0 +1,78 @@
+#include "daemon/lint/agents.hpp"
+
+#include "daemon/fencing/agent.hpp"
+#include "daemon/process/run_to_end.hpp"
+#include "daemon/promoter/step_program.hpp"
+
+namespace lockstep::lint {
+
+namespace {
+
+constexpr std::chrono::seconds meta_data_limit{10};
+
+void find_agents(const std::vector<settings::statement>& statements, bool of_fencing,
+                 std::set<std::string>& into) {
+    for (const settings::statement& each : statements) {
+        const bool is_named = each.words.size() > 1;
+        if (is_named &&
+            (of_fencing ? each.name() == "agent" : each.name() == "ocf" && !each.block.empty())) {
+            into.insert(each.words[1]);
+        }
+        find_agents(each.block, of_fencing, into);
+    }
+}
+
+} // namespace
+
+std::set<std::string> resource_agents_in(const std::vector<settings::statement>& statements) {
+    std::set<std::string> all;
+    find_agents(statements, false, all);
+    std::erase_if(all, [](const std::string& each) {
+        return each.find('/') != std::string::npos || each.starts_with('.');
+    });
+    return all;
+}
+
+daemon::program meta_data_program(const std::string& resource_agent) {
+    const std::size_t colon = resource_agent.find(':');
+    const std::string type = resource_agent.substr(colon + 1);
+    promoter::service_step step;
+    step.what = promoter::agent_step{resource_agent.substr(0, colon), type, type, {}};
+    step.monitor_limit = meta_data_limit;
+    daemon::program made = promoter::program_for(step, promoter::verb::look, true);
+    made.words.back() = "meta-data";
+    return made;
+}
+
+// Both kinds of agents describe their parameters in one format.
+void note_meta_data(const std::string& agent, const daemon::child_end& end,
+                    const std::string& printed, surroundings& into) {
+    into.parameters.erase(agent);
+    if (const auto read = fencing::parse_agent_metadata(printed, agent);
+        read && end.exit_code == 0) {
+        for (const auto& [name, parameter] : read->parameters) {
+            into.parameters[agent].insert(name);
+        }
+    }
+}
+
+void ask_agents(const std::vector<settings::statement>& statements, surroundings& into) {
+    const auto ask = [&into](const std::string& agent, const daemon::program& question) {
+        const daemon::finished_program done = daemon::run_to_end(question, meta_data_bytes_max);
+        note_meta_data(agent, done.end, done.output, into);
+    };
+    for (const std::string& each : resource_agents_in(statements)) {
+        ask(each, meta_data_program(each));
+    }
+    std::set<std::string> fence_agents;
+    for (const settings::statement& each : statements) {
+        if (each.name() == "fencing") {
+            find_agents(each.block, true, fence_agents);
+        }
+    }
+    for (const std::string& each : fence_agents) {
+        ask(each, {{each}, "action=metadata\n", {}, meta_data_limit});
+    }
+}
+
+} // namespace lockstep::lint
