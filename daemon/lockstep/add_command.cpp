@@ -137,10 +137,10 @@ private:
         }
         commands.push_back({"drbdlinks", "-c", links, "initialize_shared_storage"});
         commands.push_back({"drbdlinks", "-c", links, "start"});
+        result<> copied = setup::run_all(commands);
         for (const std::string& each : plan_.service.initializers) {
-            commands.push_back({"sh", "-c", each});
+            copied = copied.and_then([&each] { return setup::run_shell(each); });
         }
-        const result<> copied = setup::run_all(commands);
         const result<> released =
             setup::is_mounted_at(mount_.device, mount_.directory)
                 ? setup::run_all({{"drbdlinks", "-c", links, "stop"}, {"umount", mount_.directory}})
@@ -158,7 +158,7 @@ private:
             fmt::format("/etc/drbd.d/{}.crm", recipe::group_of(task_.resource));
         return plan_.is_configured
                    ? result<>{}
-                   : replace_file(file, plan_.crm_text, {.mode = 0644}).and_then([&] {
+                   : replace_file(file, plan_.crm_text, {.mode = 0600}).and_then([&] {
                          return setup::run_all({{"crm", "configure", "load", "update", file}});
                      });
     }
@@ -228,6 +228,9 @@ result<> confirm_addition() {
 
 // The dry run of apply shows edits that are not ours, and that would reach all nodes with ours.
 result<> add_service(const add_options& how, const std::string& host) {
+    if (::geteuid() != 0) {
+        return fail("only root can add a service", {}, "run it as root");
+    }
     return plan_addition(how, host).and_then([&](const add_plan& plan) {
         const addition work(plan, host);
         std::cout << plan.text() << std::endl;

@@ -11,8 +11,10 @@
 #include "agent/status/cluster_status.hpp"
 #include "daemon/process/printable.hpp"
 #include "daemon/process/run_to_end.hpp"
+#include "daemon/recipe/recipe_reader.hpp"
 #include "daemon/recipe/service_texts.hpp"
 #include "daemon/resources/resource_policy.hpp"
+#include "daemon/settings/secrets.hpp"
 #include "daemon/setup/interview.hpp"
 #include "daemon/setup/network.hpp"
 #include "daemon/setup/plan.hpp"
@@ -50,7 +52,7 @@ std::string first_free(const std::map<std::string, std::string>& taken, unsigned
 
 std::string quoted_block(const std::string& text) {
     std::string made;
-    std::istringstream lines(printable(text));
+    std::istringstream lines(printable(settings::mask_command(text).text));
     for (std::string line; std::getline(lines, line);) {
         made += "    " + line + "\n";
     }
@@ -152,23 +154,19 @@ private:
             {"length", std::to_string(network->length)},
             {"network", network->network},
             {"interface", network->interface}};
-        return recipe::parse_requirements(*text, *file)
-            .and_then([&](const recipe::requirements& needed) {
-                task().packages = needed.packages;
-                return check_packages(needed.packages).and_then([&] {
-                    for (const auto& [name, command] : needed.variables) {
-                        const auto said = run_to_end({{"/bin/sh", "-c", command}, {}, {}}).output;
-                        known.try_emplace(name, said.substr(0, said.find('\n')));
-                    }
-                    return recipe::fill_in(*text, *file, known);
-                });
-            })
-            .and_then([&](const std::string& filled) {
-                return recipe::parse_recipe(filled, *file, how_.resource);
-            })
+        if (!recipe::is_plain(known["directory"]) || !known["directory"].starts_with('/')) {
+            return fail("this is no whole path of plain characters", "--directory",
+                        fmt::format("begin with /, and use only {}", recipe::plain_characters));
+        }
+        return recipe::read_recipe(*text, *file, known,
+                                   [this](const std::vector<std::string>& packages) {
+                                       task().packages = packages;
+                                       return check_packages(packages);
+                                   })
             .map([this](recipe::recipe read) {
                 made_.service = std::move(read);
                 task().links = made_.service.links;
+                task().access = made_.service.access;
                 task().disabled = made_.service.disabled;
                 task().files = recipe::node_files(made_.service, how_.resource, is_for_pacemaker_);
             });
@@ -250,6 +248,13 @@ private:
             std::erase_if(all, [this](const auto& each) {
                 return std::ranges::count(task().nodes, each.first) == 0;
             });
+            for (const auto& [node, outcome] : all) {
+                if (!task().access.empty() && !outcome.sets_access) {
+                    return fail("this node would let all users read " +
+                                    task().access.begin()->first,
+                                node, "upgrade it to 0.4.0 or later");
+                }
+            }
             return problems_in(all);
         });
     }
@@ -341,7 +346,11 @@ std::string add_plan::text() const {
     made += fmt::format("On {}:\n", fmt::join(it.nodes, ", "));
     made += it.disk.empty() ? "" : fmt::format("  Bring the resource up on {}.\n", it.disk);
     for (const auto& [path, text] : it.files) {
-        made += fmt::format("  Write {}:\n{}", path, quoted_block(text));
+        made += fmt::format("  Write {}{}:\n{}", path,
+                            it.access.contains(path)
+                                ? fmt::format(" with the mode {:04o}", it.access.at(path).mode)
+                                : "",
+                            quoted_block(text));
     }
     made += fmt::format("  Enable {}.\n", fmt::join(it.enabled, ", "));
     made += it.disabled.empty()
@@ -353,12 +362,12 @@ std::string add_plan::text() const {
                              : fmt::format("  Copy {} there. The originals stay on each node.\n",
                                            fmt::join(it.links, ", "));
     for (const std::string& each : service.initializers) {
-        made += fmt::format("  Run: {}\n", printable_line(each));
+        made += fmt::format("  Run: {}\n", printable_line(settings::mask_command(each).text));
     }
     return made + (is_for_pacemaker()
                        ? "\nLoad into Pacemaker:\n" + quoted_block(crm_text)
                        : "\nAdd to the resource in lockstep.conf, and apply that:\n" +
-                             quoted_block(service.services_text));
+                             quoted_block(settings::mask_secrets(service.services_text).text));
 }
 
 result<add_plan> plan_addition(const add_options& how, const std::string& host) {

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <filesystem>
 #include <random>
 #include <sstream>
@@ -27,11 +28,18 @@
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/base/text_file.hpp"
 
+namespace lockstep::recipe {
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(file_access, mode, group)
+} // namespace lockstep::recipe
+
 namespace lockstep::daemon {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(node_task, action, resource, nodes, disk, minor, interface,
-                                   packages, links, enabled, disabled, files)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(task_outcome, has_disk, problems, owners)
+// A node of an earlier release sends fewer fields.
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(node_task, action, resource, nodes, disk, minor,
+                                                interface, packages, links, enabled, disabled,
+                                                files, access)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(task_outcome, has_disk, problems, owners,
+                                                sets_access)
 
 namespace {
 
@@ -97,6 +105,26 @@ task_outcome owners_of_configured_links(const setup_files& files) {
     return made;
 }
 
+result<gid_t> group_of(const recipe::file_access& access) {
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): this program has one thread
+    const group* const found = ::getgrnam(access.group.empty() ? "root" : access.group.c_str());
+    return found != nullptr ? result<gid_t>(found->gr_gid)
+                            : fail("there is no group " + access.group);
+}
+
+// Only root can open the file until it has its group.
+result<> write_file(const std::string& path, const std::string& text,
+                    const recipe::file_access& access) {
+    return group_of(access).and_then([&](gid_t id) {
+        return replace_file(path, text).and_then([&]() -> result<> {
+            if (::chown(path.c_str(), 0, id) != 0 || ::chmod(path.c_str(), access.mode) != 0) {
+                return fail_errno(errno, "its group and mode cannot be set", path);
+            }
+            return {};
+        });
+    });
+}
+
 class task_runner {
 public:
     task_runner(const node_task& task, const setup_files& files) : task_(task), files_(files) {}
@@ -115,6 +143,10 @@ public:
             if (read_file_unchanged(path).value_or(text) != text) {
                 made_.problems.push_back(path + " exists with different content: move it away");
             }
+        }
+        made_.sets_access = true;
+        for (const auto& [path, access] : task_.access) {
+            note(group_of(access));
         }
         for (const std::string& each : task_.links) {
             note_owners_below(each, made_);
@@ -171,7 +203,10 @@ private:
         for (const auto& [path, text] : task_.files) {
             std::error_code ignored; // the write then fails, and names the path
             std::filesystem::create_directories(std::filesystem::path(path).parent_path(), ignored);
-            if (auto written = replace_file(path, text, {.mode = 0644}); !written) {
+            if (auto written = task_.access.contains(path)
+                                   ? write_file(path, text, task_.access.at(path))
+                                   : replace_file(path, text, {.mode = 0644});
+                !written) {
                 return written;
             }
         }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "daemon/lockstep/this_setup.hpp"
+#include "daemon/recipe/recipe.hpp"
 
 namespace lockstep::daemon {
 
@@ -24,12 +25,14 @@ struct node_task {
     std::vector<std::string> enabled{}; // units
     std::vector<std::string> disabled{};
     std::map<std::string, std::string> files{};
+    std::map<std::string, recipe::file_access> access{}; // of files that differ from the default
 };
 
 struct task_outcome {
     bool has_disk = false;
     std::vector<std::string> problems{};
     std::map<std::string, unsigned> owners{}; // of the linked files: "user mysql" and its id
+    bool sets_access = false;                 // 0.3.0 ignores node_task::access
 };
 
 using task_outcomes = std::map<std::string, task_outcome>; // by node; offline ones are missing

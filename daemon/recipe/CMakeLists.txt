@@ -1,4 +1,4 @@
 lockstep_room(daemon/recipe
-  SOURCES recipe.cpp service_texts.cpp
-  DEPENDS kernel/base daemon/settings daemon/promoter
+  SOURCES recipe.cpp recipe_reader.cpp service_texts.cpp
+  DEPENDS kernel/base daemon/lint daemon/process daemon/settings daemon/promoter
   PRIVATE fmt::fmt)

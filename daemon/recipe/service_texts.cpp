@@ -7,6 +7,7 @@
 #include <fmt/ranges.h>
 
 #include "daemon/promoter/pacemaker_steps.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace lockstep::recipe {
 
@@ -101,8 +102,10 @@ std::map<std::string, std::string> node_files(const recipe& what, const std::str
 }
 
 // Braces may also stand in comments and quotes, so the parser judges each candidate.
-result<std::string> with_services(const std::string& settings, const std::string& file,
+result<std::string> with_services(const std::string& bytes, const std::string& file,
                                   const recipe& what, const std::string& resource) {
+    // Line feeds that are added to lines with CR alone would turn those into one line.
+    const std::string settings = plain_text(bytes, file).value_or(bytes);
     const auto document = settings::parse_document(settings, file);
     if (!document) {
         return tl::unexpected(document.error());

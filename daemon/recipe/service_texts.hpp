@@ -17,7 +17,7 @@ std::map<std::string, std::string> node_files(const recipe& what, const std::str
 
 // lockstep.conf with the services in the section of the resource, which is added if it is missing.
 // All other text stays as it is.
-result<std::string> with_services(const std::string& settings, const std::string& file,
+result<std::string> with_services(const std::string& bytes, const std::string& file,
                                   const recipe& what, const std::string& resource);
 
 std::string group_of(const std::string& resource);

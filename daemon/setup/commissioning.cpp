@@ -19,6 +19,8 @@
 
 #include "agent/status/cluster_status.hpp"
 #include "daemon/process/run_to_end.hpp"
+#include "daemon/process/shell.hpp"
+#include "daemon/settings/secrets.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/text_file.hpp"
 
@@ -153,16 +155,27 @@ result<> connection_lost(const std::string& resource) {
 
 } // namespace
 
+static result<> run_shown(const daemon::program& what, const std::string& typed) {
+    tell("+ " + typed);
+    if (const auto done = daemon::run_to_end(what); !done.good()) {
+        return fail(done.output + done.end.text(), typed,
+                    "correct that, and repeat the same command to continue");
+    }
+    return {};
+}
+
 result<> run_all(const std::vector<command>& commands) {
     for (const command& words : commands) {
-        const std::string typed = fmt::format("{}", fmt::join(words, " "));
-        tell("+ " + typed);
-        if (const auto done = daemon::run_to_end({words, {}, {}}); !done.good()) {
-            return fail(done.output + done.end.text(), typed,
-                        "correct that, and repeat the same command to continue");
+        if (auto done = run_shown({words, {}, {}}, fmt::format("{}", fmt::join(words, " ")));
+            !done) {
+            return done;
         }
     }
     return {};
+}
+
+result<> run_shell(const std::string& line) {
+    return run_shown(daemon::shell_program(line), "sh -c " + settings::mask_command(line).text);
 }
 
 // A first node that was installed anew meets a peer that has the data, and must not outrank it.

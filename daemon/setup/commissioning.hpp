@@ -9,6 +9,7 @@
 namespace lockstep::setup {
 
 result<> run_all(const std::vector<command>& commands);
+result<> run_shell(const std::string& line);
 result<> carry_out(const plan& what);
 
 // On the first node: waits for the peers, creates the records, and promotes a new disk by force.

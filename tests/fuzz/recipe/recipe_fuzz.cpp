@@ -8,6 +8,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     using namespace lockstep;
     const std::string text(reinterpret_cast<const char*>(data), size);
     static_cast<void>(recipe::parse_requirements(text, "f"));
+    static_cast<void>(recipe::fill_in_command(text, "f", {{"a", "/b"}}));
     const std::string filled = recipe::fill_in(text, "f", {{"a", "/b"}}).value_or(text);
     for (const std::string& each : {filled, filled + "\nservices { mount /a /b c; }"}) {
         if (const auto read = recipe::parse_recipe(each, "f", "a")) {

@@ -1,6 +1,7 @@
 // Recipes, and the configuration that they stand for.
 #include <filesystem>
 
+#include "daemon/recipe/recipe_reader.hpp"
 #include "daemon/recipe/service_texts.hpp"
 #include "kernel/base/text_file.hpp"
 #include "unit/cmocka.hpp"
@@ -32,7 +33,7 @@ void each_shipped_recipe_serves_both_managers(void**) {
                                 {"network", "fd00::/64"}, {"interface", "eth0"}};
         const recipe::requirements needed = recipe::parse_requirements(text, "f").value();
         for (const auto& each : needed.variables) {
-            known[each.first] = "/x";
+            known[each.name] = "/x";
         }
         const auto read =
             recipe::parse_recipe(recipe::fill_in(text, "f", known).value(), "f", "a").value();
@@ -43,6 +44,7 @@ void each_shipped_recipe_serves_both_managers(void**) {
         contains(recipe::node_files(read, "a", true)
                      .at("/etc/systemd/system/pacemaker.service.d/a.conf"),
                  ".service");
+        assert_true(read.access.empty());
         ++count;
     }
     assert_int_equal(count, 5);
@@ -66,6 +68,78 @@ void a_wrong_recipe_is_refused_with_its_line(void**) {
     is_refused(std::string(recipe::recipe_bytes_max + 1, ' '), "at most 64 KiB");
 }
 
+result<recipe::recipe> read_here(const std::string& text) {
+    return recipe::read_recipe(text, "f", {{"resource", "a"}, {"directory", "/srv/a"}},
+                               [](const auto&) { return result<>{}; });
+}
+
+void is_not_read(const std::string& text, const char* message) {
+    const auto made = read_here(text + "\n" + mount_only);
+    contains(made ? "it was accepted" : made.error().text(), message);
+}
+
+void a_slip_is_refused_with_its_line(void**) {
+    is_not_read("\ndisable wiki.service\nlink /var/lib/wiki;", "f:2: 'disable' has no semicolon");
+    is_not_read("disable wiki.service link /var/lib/wiki;", "write: disable NAME...;");
+    is_not_read("file /x \"a\"\ninitialize \"b\";", "'file' has no semicolon");
+    is_not_read("packages a\ndisable b;", "'packages' has no semicolon");
+    is_not_read("file /x 'A = 1';", "single quotes");
+    is_not_read("file /x A = 1;", "double quotes");
+    is_not_read(R"(file /x "A="1"";)", "double quotes");
+    is_not_read("file /x a { mode 8; }", "write: mode 0640;");
+    is_not_read("services { mount /a /b c;\nocf heartbeat:Dummy { stat a; } }",
+                "f:2: the agent heartbeat:Dummy has no parameter 'stat'");
+    is_not_read(std::string("\xff\xfe#\0", 4), "UTF-16");
+}
+
+void a_variable_is_filled_in_or_refused(void**) {
+    const auto made = read_here(std::string(R"(# @foo@ is no placeholder here
+        variable pg_ver "echo @resource@1"; variable VER2 "echo @pg_ver@2; echo more";
+        file /x "# @VER2@" "mysql://u:p@at@ss@db";
+        )") + mount_only);
+    assert_string_equal(made.value().files.at("/x").c_str(), "# a12\nmysql://u:p@ss@db\n");
+    std::vector<std::vector<std::string>> checked;
+    assert_true(recipe::read_recipe(
+                    std::string("packages a b-@v@; variable v \"echo 1\";\n") + mount_only, "f", {},
+                    [&checked](const auto& names) {
+                        checked.push_back(names);
+                        return result<>{};
+                    })
+                    .has_value());
+    assert_true(checked == (decltype(checked){{"a"}, {"a", "b-1"}}));
+    is_not_read("link @Directory@;", "f:1: @Directory@ has no value");
+    is_not_read("variable pg-ver true;", "no name of a variable");
+    is_not_read("variable directory true;", "@directory@ has a value already");
+    is_not_read("variable v true;\nvariable v false;", "f:2: @v@ has a value already");
+    is_not_read(R"(variable v "echo usage; exit 2";)", "v has failed: exit code 2: usage");
+    is_not_read("variable v yes;", "it printed more than");
+}
+
+void any_line_ends_will_do(void**) {
+    const auto made =
+        read_here("# a\rdisable nginx php8.2-fpm a.socket;\rservices { mount /a /b c; }\r").value();
+    assert_true(made.disabled ==
+                (std::vector<std::string>{"nginx.service", "php8.2-fpm.service", "a.socket"}));
+    const std::string both = recipe::with_services("# a\rresource b { }\r", "g", made, "a").value();
+    assert_int_equal(settings::parse_document(both, "g")->size(), 2);
+}
+
+void a_file_with_a_secret_is_for_root_unless_the_recipe_says_otherwise(void**) {
+    const auto made = read_here(std::string(R"(
+        file /env "A=1" "DB_PASSWORD=x"; file /ini "[client]" "password = x"; file /.pgpass "a:b";
+        file /php "define('DB_PASSWORD', 'x');" { group www-data; }
+        file /script "exit" { mode 755; } file /plain "A=1";
+        )") + mount_only)
+                          .value();
+    for (const char* const each : {"/env", "/ini", "/.pgpass"}) {
+        assert_int_equal(made.access.at(each).mode, 0600);
+    }
+    assert_int_equal(made.access.at("/php").mode, 0640);
+    assert_string_equal(made.access.at("/php").group.c_str(), "www-data");
+    assert_int_equal(made.access.at("/script").mode, 0755);
+    assert_false(made.access.contains("/plain"));
+}
+
 void the_services_go_into_the_section_and_all_else_stays(void**) {
     const auto read = recipe::parse_recipe(mount_only, "f", "a").value();
     const auto changed = [&read](const char* text) {
@@ -87,6 +161,10 @@ int main() {
         cmocka_unit_test(each_shipped_recipe_serves_both_managers),
         cmocka_unit_test(a_value_is_filled_in_only_as_a_plain_word),
         cmocka_unit_test(a_wrong_recipe_is_refused_with_its_line),
+        cmocka_unit_test(a_slip_is_refused_with_its_line),
+        cmocka_unit_test(a_variable_is_filled_in_or_refused),
+        cmocka_unit_test(any_line_ends_will_do),
+        cmocka_unit_test(a_file_with_a_secret_is_for_root_unless_the_recipe_says_otherwise),
         cmocka_unit_test(the_services_go_into_the_section_and_all_else_stays),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
