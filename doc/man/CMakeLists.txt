@@ -6,7 +6,7 @@ target_link_libraries(write_options PRIVATE kernel_options kernel_state agent_dr
 set(pages)
 foreach(name drbdadm.8 drbdlinks.8 drbdsetup.8 drbdmeta.8 drbd.conf.5 lockstep-engine.8 lockstepd.8
         lockstep.8 lockstep.conf.5 ocf_lockstep_drbd.7 ocf_lockstep_service.7 lockstep-fence-handler.8 drbd.service.8
-        drbddisk.8 drbdmon.8 lockstep-exporter.8)
+        lockstep-recipe.5 drbddisk.8 drbdmon.8 lockstep-exporter.8)
   set(page ${CMAKE_CURRENT_BINARY_DIR}/${name})
   add_custom_command(OUTPUT ${page}
                      COMMAND write_options ${CMAKE_CURRENT_SOURCE_DIR}/${name}.in ${page}

@@ -79,15 +79,18 @@ void quotes_and_hidden_characters_are_named(void**) {
 void what_adds_up_or_is_meant_is_no_mistake(void**) {
     assert_true(mistakes_in(R"(
         common { exclude alpha; promotion self; handlers { notify mail root; } }
-        handlers { notify mail me; verdict { notify log; } split-brain { then freeze; then demote; } }
-        resource a { exclude alpha gamma; with b; with c; promotion manual; move-back no; move-back no;
+        handlers { notify mail me; verdict { notify log; }
+                   split-brain { then freeze; then demote; } }
+        resource a { exclude alpha gamma; with b; with c; promotion manual;
+            move-back no; move-back no;
             prefer alpha
                    beta;
             handlers { notify log; notify mail you; }
             services { restarts 1; unit a { restarts 2; } unit b { restarts 3; }
                 ocf lockstep:service { units a; check "'a b'"; start-limit 5; trace_ra 1; }
                 ocf other:agent { anything 1; } } }
-        fencing { node alpha { agent fence_x; power-wait 1; delay 1; } node beta { agent fence_x; delay 2; } }
+        fencing { node alpha { agent fence_x; power-wait 1; delay 1; }
+                  node beta { agent fence_x; delay 2; } }
         )")
                     .empty());
     assert_true(mistakes_in("# a\r\ncommon { } # b\r\n").empty());

@@ -41,7 +41,8 @@ def lockstep_conf(programs: Programs, text: str) -> str:
     said = programs.run("lockstep", "doctor", "--node", "alpha", "--settings", path, "--drbd-conf",
                         write("sample.conf", drbd_conf_for(text)), "--corosync-conf", "/none",
                         "--state-directory", "/none").stdout
-    wrong = [line for line in said.splitlines() if f"{path}:" in line]
+    # A missing sendmail is a fault of this machine, and not of the example.
+    wrong = [line for line in said.splitlines() if f"{path}:" in line and "no program sendmail" not in line]
     done = programs.run("lockstep", "split-brain", "r0", "--dry-run", "--settings", path)
     return "\n".join(wrong) or ("" if done.returncode == 0 else done.stdout)
 
