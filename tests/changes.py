@@ -1,6 +1,7 @@
 """Which files a change touches, and which tests belong to them.
 
     changes.py base [COMMIT]    prints the commit that the current change is compared with
+    changes.py commit           prints the commit of the tree
     changes.py files COMMIT     prints the files that are new or changed since that commit
 """
 
@@ -48,6 +49,13 @@ def has_commit(commit: str) -> bool:
                           stderr=subprocess.DEVNULL).returncode == 0
 
 
+def present_commit() -> str:
+    """With "-dirty" if the tree has changes; "unknown" outside of a repository."""
+    done = subprocess.run(["git", "-C", ROOT, "describe", "--always", "--dirty", "--abbrev=8", "--exclude=*"],
+                          check=False, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+    return done.stdout.strip() or "unknown"
+
+
 def changed_since(commit: str) -> list[str]:
     return [*git("diff", "--name-only", "--diff-filter=d", commit), *git("ls-files", "--others", "--exclude-standard")]
 
@@ -71,6 +79,8 @@ def main(words: list[str]) -> None:
             print("HEAD" if changed_since("HEAD") or not has_commit("HEAD^") else "HEAD^")
         case ["base", commit]:
             print(commit)
+        case ["commit"]:
+            print(present_commit())
         case ["files", commit]:
             print(*changed_since(commit), sep="\n")
         case _:

@@ -1,8 +1,9 @@
 """Holds tests/compatibility.tsv, a line for every feature that a compatible suite has to answer
 for, against the tests of a run.
 
-    compatibility.py verify LOG...    every named test exists, ran and passed (LOG: ctest's
-                                      Testing/Temporary/LastTest.log)
+    compatibility.py verify [--only|--without PROGRAMS] LOG...
+                                      every named test exists, ran and passed (LOG: ctest's
+                                      Testing/Temporary/LastTest.log; PROGRAMS: a regular expression)
     compatibility.py totals           the table of totals by section, as doc/compatibility.md has it
     compatibility.py page FILE        fails unless FILE shows just that table
     compatibility.py page --write FILE
@@ -55,16 +56,16 @@ def passed_and_failed(logs):
     return passed - failed, failed
 
 
-def verify(logs):
+def verify(logs, is_wanted=lambda _: True):
     passed, failed = passed_and_failed(logs)
     wrong = 0
     for identifier, _, _, tests in rows():
         for test in tests.split("; ") if tests != "-" else []:
-            if test in passed:
+            if test in passed or not is_wanted(test):
                 continue
             wrong += 1
             print(f"{identifier}: '{test}' " + ("failed" if test in failed else "did not run"))
-    proven = sum(1 for row in rows() if row[3] != "-")
+    proven = sum(1 for row in rows() if row[3] != "-" and all(map(is_wanted, row[3].split("; "))))
     print(f"compatibility: {proven} features of {sum(1 for _ in rows())} are proven by tests of "
           f"this run" if wrong == 0 else f"compatibility: {wrong} named tests are missing")
     return 1 if wrong else 0
@@ -110,6 +111,8 @@ def page(path, write):
 
 
 def main(words):
+    if words[:2] in (["verify", "--only"], ["verify", "--without"]) and len(words) > 3:
+        return verify(words[3:], lambda test: bool(re.match(words[2], test)) == (words[1] == "--only"))
     if words[:1] == ["verify"] and len(words) > 1:
         return verify(words[1:])
     if words == ["totals"]:

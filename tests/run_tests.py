@@ -3,6 +3,9 @@
 The output of each test that has passed stays in build/tests/GROUP/passed, for --resume and for
 compatibility.py. Property tests get the seed 1, unless LOCKSTEP_SEED names another.
 
+build/tests/GROUP/results.tsv has a line for each result: test, outcome, commit, when it was recorded, and seconds.
+A test that fails is run once more, alone. If it passes then it is called unstable, and still counts as failed.
+
 Time limits were chosen on one machine. This program first measures how many times slower the present one is,
 given its load and the number of parallel tests. Tests find that factor in LOCKSTEP_SLOWNESS, and
 `run_tests.py --slowness` prints it.
@@ -19,17 +22,19 @@ import sys
 import time
 import zlib
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime, timezone
 from pathlib import Path
 from typing import Any
 
 from harness.tap import EMPTY, FIRST_FAILURE, SKIPPED
 
-from changes import ROOT, changed_since, test_directories
+from changes import ROOT, changed_since, present_commit, test_directories
 
 # What ctest says of a test, and CMake calls by the same name.
 PROPERTIES = ("COST", "ENVIRONMENT", "LABELS", "PROCESSORS", "REQUIRED_FILES", "RESOURCE_LOCK",
               "RUN_SERIAL", "WORKING_DIRECTORY")
 LIMIT_S = 1500 # as ctest has it for a test that names none
+REPEATED_MAX = 8
 JOBS_EACH = 2 # tests beside each other on each processor, with which the limits were chosen
 PROBE_S = 0.2 # what measure_slowness() times, on the two processors for which the limits were chosen
 
@@ -90,60 +95,99 @@ def has_exited_well(output: str) -> bool:
     return "\nTest Passed.\n" in output.rpartition("<end of output>")[2]
 
 
-def collect(directory: Path) -> dict[str, str]:
-    """Splits ctest's log, also that of an interrupted run, by test; and keeps the parts of those that passed."""
+def outcome_of(output: str) -> str:
+    if not has_exited_well(output) or (EMPTY.search(output) and not SKIPPED.search(output)):
+        return "failed"
+    return "skipped" if SKIPPED.search(output) else "passed"
+
+
+def read_outputs(directory: Path) -> dict[str, str]:
+    """Splits ctest's log, also that of an interrupted run, by test."""
     outputs = {}
     for log in directory.glob("Testing/Temporary/LastTest.log*"):
         text = log.read_text(encoding="utf-8", errors="replace")
         for part in re.split(r"^(?=\d+/\d+ Testing: )", text, flags=re.M)[1:]:
             outputs[part.split(maxsplit=3)[2]] = part
         log.replace(directory / "log")
+    return outputs
+
+
+def record(directory: Path, name: str, outcome: str, output: str) -> None:
+    commit = (directory / "commit").read_text(encoding="utf-8")
+    seconds = re.findall(r"^Test time = +([\d.]+) sec", output, re.M)[-1:] or ["-"]
+    now = datetime.now(timezone.utc).isoformat(timespec="seconds")
+    with open(directory / "results.tsv", "a", encoding="utf-8") as results:
+        print(name, outcome, commit, now, *seconds, sep="\t", file=results)
+
+
+def collect(directory: Path) -> dict[str, str]:
+    """Records the results of ctest's last run, and keeps the output of the tests that passed."""
+    outputs = read_outputs(directory)
     for name, output in outputs.items():
-        if has_exited_well(output) and not SKIPPED.search(output) and not EMPTY.search(output):
+        record(directory, name, outcome_of(output), output)
+        if outcome_of(output) == "passed":
             (directory / "passed" / name).write_text(output, encoding="utf-8")
     return outputs
 
 
-def run_ctest(tests: list[Test], directory: Path, jobs: int) -> None:
+def commits_of_passes(directory: Path) -> list[str]:
+    lines = [each.split("\t") for each in (directory / "results.tsv").read_text(encoding="utf-8").splitlines()]
+    return sorted({commit for _, outcome, commit, *_ in lines if outcome == "passed"})
+
+
+def run_ctest(tests: list[Test], directory: Path, jobs: int, verbosity: str) -> None:
     (directory / "CTestTestfile.cmake").write_text("".join(each.for_ctest(slowness(jobs)) for each in tests),
                                                    encoding="utf-8")
     seed = os.environ.get("LOCKSTEP_SEED", "1")
-    subprocess.run(["ctest", "--test-dir", directory, "--output-on-failure", "--parallel", str(jobs)], check=False,
+    subprocess.run(["ctest", "--test-dir", directory, verbosity, "--parallel", str(jobs)], check=False,
                    env={**os.environ, "LOCKSTEP_SLOWNESS": str(slowness(jobs)), "LOCKSTEP_SEED": seed,
-                        "RC_PARAMS": f"seed={seed}"})
+                        "RC_PARAMS": f"seed={seed}", "PYTHONPATH": str(ROOT / "tests")})
+
+
+def unstable_among(failed: list[Test], directory: Path) -> set[str]:
+    """Those that pass alone. Many failures at once have a common cause, so they are not repeated."""
+    if not 0 < len(failed) <= REPEATED_MAX:
+        return set()
+    alone = directory / "alone"
+    alone.mkdir(exist_ok=True)
+    run_ctest(failed, alone, 1, "--quiet")
+    passes = {name: output for name, output in read_outputs(alone).items() if outcome_of(output) == "passed"}
+    for name, output in passes.items():
+        record(directory, name, "unstable", output)
+    return set(passes)
 
 
 def report(tests: list[Test], directory: Path) -> int:
-    outputs = collect(directory)
-    passed = failed = 0
-    for test in tests:
-        output = outputs.get(test.name, "")
-        if (directory / "passed" / test.name).exists():
-            passed += 1
-        elif has_exited_well(output) and (skipped := SKIPPED.search(output)):
-            print(f"SKIPPED {test.name}:{skipped[1]}")
-        else:
-            failed += 1
-            first = FIRST_FAILURE.search(output)
-            print(f"FAILED {test.name}:", " ".join(first[0].split())[:400] if first else f"see {directory}/log")
-    print(f"{passed} passed, {failed} failed")
-    return 1 if failed else 0
+    outputs = {each.name: "" for each in tests} | collect(directory)
+    by_outcome = {outcome: [each for each in tests if outcome_of(outputs[each.name]) == outcome]
+                  for outcome in ("passed", "skipped", "failed")}
+    unstable = unstable_among(by_outcome["failed"], directory)
+    for test in by_outcome["skipped"]:
+        print(f"SKIPPED {test.name}:{SKIPPED.findall(outputs[test.name])[0]}")
+    for test in by_outcome["failed"]:
+        first = FIRST_FAILURE.search(outputs[test.name])
+        print(f"UNSTABLE {test.name}: it passed alone, after" if test.name in unstable else f"FAILED {test.name}:",
+              " ".join(first[0].split())[:400] if first else f"a failure in {directory}/log")
+    print(f"{len(by_outcome['passed'])} passed, {len(by_outcome['failed'])} failed")
+    return 1 if by_outcome["failed"] else 0
 
 
 def run(options: argparse.Namespace) -> int:
     directory = ROOT / "build/tests" / options.group
     passed = directory / "passed"
-    passed.mkdir(parents=True, exist_ok=True)
-    collect(directory)
-    if not options.resume:
-        shutil.rmtree(passed)
-        passed.mkdir()
+    if options.resume and (directory / "commit").exists():
+        collect(directory)
+    else:
+        shutil.rmtree(directory, ignore_errors=True)
+        passed.mkdir(parents=True)
+    (directory / "commit").write_text(present_commit(), encoding="utf-8")
     selected = select(options)
     tests = [each for each in selected if not (passed / each.name).exists()]
     if len(tests) < len(selected):
-        print(f"RESUMED {options.group}: {len(selected) - len(tests)} passed earlier and are not counted", flush=True)
+        print(f"RESUMED {options.group}: {len(selected) - len(tests)} passed earlier, "
+              f"on {', '.join(commits_of_passes(directory))}, and are not counted", flush=True)
     if tests:
-        run_ctest(tests, directory, options.jobs)
+        run_ctest(tests, directory, options.jobs, "--output-on-failure")
     return report(tests, directory)
 
 

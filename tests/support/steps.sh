@@ -1,6 +1,7 @@
 # How ./check runs its steps and counts their tests. Sourced from the top of the tree.
 
 passed=0 failed=0 failed_steps=() notes='' resume=()
+commit=$(python3 -B tests/changes.py commit)
 step_log=$(mktemp)
 trap 'rm -f "$step_log" "$step_log.early"' EXIT
 
@@ -18,7 +19,7 @@ step() {
     if [[ $(tail -n 1 "$step_log") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]]; then
         passed=$((passed + BASH_REMATCH[1])) failed=$((failed + BASH_REMATCH[2]))
     fi
-    notes+=$(grep -aE '^(SKIPPED|FAILED|RESUMED) ' "$step_log")$'\n'
+    notes+=$(grep -aE '^(SKIPPED|FAILED|UNSTABLE|RESUMED) ' "$step_log")$'\n'
     return "$code"
 }
 
@@ -54,7 +55,7 @@ summary() {
     local verdict='all good'
     grep . <<<"$notes"
     [ ${#failed_steps[@]} = 0 ] || verdict="FAILED:$(printf ' [%s]' "${failed_steps[@]}")"
-    echo "check: $verdict in $((SECONDS / 60)) min $((SECONDS % 60)) s"
+    echo "check: $verdict in $((SECONDS / 60)) min $((SECONDS % 60)) s, on $commit"
     echo "$passed passed, $failed failed"
     exit $((${#failed_steps[@]} > 0))
 }

@@ -9,6 +9,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+from datetime import datetime
 from pathlib import Path
 
 from harness.tap import Tap, problem_of
@@ -74,6 +75,28 @@ def only_a_resumed_run_leaves_out_what_has_passed(clone):
     assert "FAILED first" in clone.counts(1, 1, LATER="yes")
 
 
+def a_test_that_passes_only_at_its_second_run_is_unstable_and_fails_the_check(clone):
+    clone.add("shaky", "test -e ran || { touch ran; exit 1; }")
+    clone.add("broken", "false")
+    said = clone.counts(0, 2)
+    assert "UNSTABLE shaky" in said and "FAILED broken" in said, said
+    assert "RESUMED" not in clone.counts(1, 1, "--resume")
+
+
+def each_result_has_its_commit_and_its_time(clone):
+    clone.add("first", "true")
+    clone.add("second", 'test -n "$LATER"')
+    clone.commit()
+    commit = clone.shell("git rev-parse --short=8 HEAD").strip()
+    clone.counts(1, 1)
+    clone.write(".clang-tidy", "")
+    assert f"passed earlier, on {commit}," in clone.counts(1, 0, "--resume", LATER="yes")
+    lines = [each.split("\t") for each in clone.shell("sort build/tests/group/results.tsv").splitlines()]
+    assert [each[:3] for each in lines] == [["first", "passed", commit], ["second", "failed", commit],
+                                            ["second", "passed", f"{commit}-dirty"]], lines
+    assert all(datetime.fromisoformat(when) and float(seconds) >= 0 for *_, when, seconds in lines)
+
+
 def an_interrupted_run_is_resumed(clone):
     clone.add("first", 'test -z "$LATER"')
     clone.add("second", 'test -n "$LATER" || kill -KILL $(ps -o ppid= $PPID) $PPID')
@@ -125,6 +148,8 @@ TESTS = [
     a_skip_is_named_and_not_counted,
     a_program_that_runs_no_test_fails,
     only_a_resumed_run_leaves_out_what_has_passed,
+    a_test_that_passes_only_at_its_second_run_is_unstable_and_fails_the_check,
+    each_result_has_its_commit_and_its_time,
     an_interrupted_run_is_resumed,
     the_seed_is_fixed_unless_one_is_given,
     a_change_selects_the_tests_of_its_module,
