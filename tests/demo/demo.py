@@ -80,9 +80,10 @@ def demo():
     parser.add_argument("--keep", action="store_true", help="leave the nodes running")
     parser.add_argument("--end", action="store_true", help="take away what --keep left running")
     parser.add_argument("--tap", action="store_true", help="name what was proven as TAP does")
+    parser.add_argument("--name", default="demo", help="of the cluster; those with different names can run at once")
     options = parser.parse_intermixed_args()
     steps = Steps()
-    story = STORIES[options.what](options.stage)
+    story = STORIES[options.what](options.name, options.stage)
     kept = end_kept(story.cluster.directory)
     if options.end:
         print("the nodes are gone" if kept else "no nodes were kept")

@@ -52,8 +52,8 @@ class ClusterStory:
     hints = ("Edit /etc/lockstep.conf on any node, and run lockstep apply. Try also: lockstep versions,\n"
              f"lockstep evict shop --dry-run, lockstep restart db, lockstep drain, cat {MAIL}.")
 
-    def __init__(self, stage):
-        self.cluster = CorosyncCluster("demo", stage, NAMES, real_time=True, encrypted=True, environment=ENVIRONMENT)
+    def __init__(self, name, stage):
+        self.cluster = CorosyncCluster(name, stage, NAMES, real_time=True, encrypted=True, environment=ENVIRONMENT)
         self.left = contextlib.ExitStack()
         self.services = None
         self.orders = None

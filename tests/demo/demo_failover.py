@@ -134,8 +134,8 @@ class FailoverStory:
              "Meanwhile, on beta: lockstep status, lockstep explain r0, lockstep log, lockstep evict\n"
              "r0; or lockstep fence alpha, which switches it off and on again.")
 
-    def __init__(self, stage):
-        self.cluster = CorosyncCluster("demo", stage, ("alpha", "beta", "gamma"), real_time=True)
+    def __init__(self, name, stage):
+        self.cluster = CorosyncCluster(name, stage, ("alpha", "beta", "gamma"), real_time=True)
         self.switch = PowerSwitch(self.cluster, self.boot_again)
         self.left = contextlib.ExitStack()
         self.orders = None

@@ -35,8 +35,8 @@ class PacemakerStory:
              "Meanwhile, on alpha: crm status, crm node standby, crm node online, crm resource move\n"
              "service beta, or crm node fence beta, which switches it off and on again.")
 
-    def __init__(self, stage):
-        self.cluster = PacemakerCluster("demo", stage, ("alpha", "beta", "gamma"), real_time=True)
+    def __init__(self, name, stage):
+        self.cluster = PacemakerCluster(name, stage, ("alpha", "beta", "gamma"), real_time=True)
         self.cluster.at_boot = self.at_boot
         self.left = contextlib.ExitStack()
         self.orders = None

@@ -119,8 +119,8 @@ class PairStory:
     hints = ("Both are Secondary. Try there: drbdadm primary r0, mount /dev/drbd0 /media/drbd0,\n"
              "drbdsetup proc, drbdadm status, drbdsetup events2.")
 
-    def __init__(self, stage):
-        self.cluster = Cluster("demo", stage)
+    def __init__(self, name, stage):
+        self.cluster = Cluster(name, stage)
 
     def __enter__(self):
         self.cluster.__enter__()

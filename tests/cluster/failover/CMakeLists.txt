@@ -14,7 +14,6 @@ endforeach()
 # `./check long` runs the whole matrix.
 lockstep_scenarios(fault_matrix 300 matrix_scenarios.py
                    pair/primary/engine/hangs tiebreaker/primary/client-network/dies pair/voter/system-disk/dies)
-set_tests_properties(fault_matrix PROPERTIES RESOURCE_LOCK demo)
 lockstep_label(failover fault_matrix)
 lockstep_scenarios(pacemaker_matrix 600 matrix_scenarios.py --jobs 2
                    pacemaker_pair/primary/engine/hangs pacemaker_alone/primary/engine/hangs
