@@ -1,5 +1,9 @@
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
+# ctest reads this first, so that every test finds the package tests/harness.
+file(CONFIGURE OUTPUT module_path.cmake CONTENT "set(ENV{PYTHONPATH} \"${CMAKE_CURRENT_SOURCE_DIR}\")\n")
+set_property(DIRECTORY APPEND PROPERTY TEST_INCLUDE_FILES ${CMAKE_CURRENT_BINARY_DIR}/module_path.cmake)
+
 # What tests make once and keep, for all clones of the tree (tests/harness/kept.py).
 set(LOCKSTEP_KEPT $ENV{HOME}/.cache/lockstep)
 if(DEFINED ENV{XDG_CACHE_HOME})

@@ -64,8 +64,8 @@ run_there() {
         pivot_root . .
         umount --lazy .
         cd "$tree"
-        env -i HOME=/root LC_ALL=C.UTF-8 TERM="${TERM:-dumb}" PATH=/usr/sbin:/usr/bin:/sbin:/bin "$@" ||
-            exit
+        env -i HOME=/root LC_ALL=C.UTF-8 TERM="${TERM:-dumb}" PATH=/usr/sbin:/usr/bin:/sbin:/bin \
+            PYTHONPATH="$tree/tests" "$@" || exit
         exit 0 # this shell stays: as the first process it buries those that nobody waits for' \
         other "$root" "$suite" "$cache" "$@"
 }

@@ -1,7 +1,6 @@
 """The code that the Python tests share. doc/testing.md lists its modules.
 
-Python searches the directory of the running program for modules, so each directory with test programs has a symbolic
-link `harness` to this package. A program therefore needs neither PYTHONPATH nor a change of sys.path.
+Programs find it by PYTHONPATH, which ctest and tests/support/prepare.sh set.
 """
 
 from pathlib import Path

@@ -10,6 +10,9 @@ export PATH=/usr/sbin:/usr/bin:/sbin:/bin
 # Every clone of the tree finds in the compiler's cache what another one has compiled.
 export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
 
+# The Python tests import tests/harness.
+export PYTHONPATH=$PWD/tests
+
 say() { printf '== %s\n' "$*"; }
 
 # Where a person looks, also while the output of a part goes into a file.
