@@ -1,8 +1,7 @@
-// The mesh's packets as the releases e9994da6 and 51837eae sent them (doc/mesh-formats.md).
-#include <fstream>
-
+// The mesh's packets as the releases sent them (doc/mesh-formats.md).
 #include <fmt/format.h>
 
+#include "released/hex_lines.hpp"
 #include "released/sample_packets.hpp"
 
 // Last: it makes a macro of the name fail.
@@ -18,14 +17,8 @@ constexpr std::size_t mesh_version_at = 8 + 56;
 
 // The first of e9994da6 is CONNECTION_FEATURES, from node 1 to node 0.
 std::vector<packet> released_packets(const std::string& release = "e9994da6") {
-    std::vector<packet> packets;
-    std::ifstream file(RELEASED_PACKETS "/" + release + "/packets.txt");
-    for (std::string name, hex; file >> name >> hex;) {
-        packet& bytes = packets.emplace_back();
-        for (std::size_t at = 0; at < hex.size(); at += 2) {
-            bytes.push_back(static_cast<std::byte>(std::stoi(hex.substr(at, 2), nullptr, 16)));
-        }
-    }
+    std::vector<packet> packets =
+        released::hex_lines(RELEASED_PACKETS "/" + release + "/packets.txt");
     assert_false(packets.empty());
     return packets;
 }
@@ -52,6 +45,15 @@ void packets_of_mesh_versions_2_and_3_are_read_and_written_alike(void**) {
     const auto packets = released_packets("51837eae");
     std::size_t next = 0;
     released::each_later_sample(
+        [&](const wire::protocol& rules, wire::command code, std::uint16_t volume,
+            const auto& value) { assert_alike(packets.at(next++), rules, code, volume, value); });
+    assert_int_equal(next, packets.size());
+}
+
+void packets_of_release_0_3_are_read_and_written_alike(void**) {
+    const auto packets = released_packets("30d5ab7b");
+    std::size_t next = 0;
+    released::each_sample_of_0_3(
         [&](const wire::protocol& rules, wire::command code, std::uint16_t volume,
             const auto& value) { assert_alike(packets.at(next++), rules, code, volume, value); });
     assert_int_equal(next, packets.size());
@@ -103,6 +105,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(released_packets_are_read_and_written_alike),
         cmocka_unit_test(packets_of_mesh_versions_2_and_3_are_read_and_written_alike),
+        cmocka_unit_test(packets_of_release_0_3_are_read_and_written_alike),
         cmocka_unit_test(a_peer_that_sends_no_mesh_version_has_version_1),
         cmocka_unit_test(a_later_peer_gets_our_mesh_version),
     };

@@ -5,44 +5,20 @@
 """
 
 import sys
+from itertools import product
 from pathlib import Path
 
-from harness import TREE
 from harness.checks import ended, expect, same, until
 from harness.commands import run
 from harness.daemons import LOG
 from harness.resources import DISK, Resource, peer_devices
 from harness.runner import main, run_scenarios
 
+from archives import FIXTURES, holds, load, save, write
 from deployment import deployment, uses_padding
 
-FIXTURES = Path(TREE, "tests/fixtures/released")
-RELEASES = ("e9994da6", "51837eae")
+RELEASES = ("e9994da6", "51837eae", "30d5ab7b")
 SNAPSHOT = "/var/lib/drbd/snapshot.img"
-
-
-def write(node, word, at_mib):
-    node.shell(f"yes {word} | dd of=/dev/drbd0 bs=64k count=1 seek={at_mib * 16} iflag=fullblock oflag=direct "
-               "conv=fsync status=none")
-
-
-def holds(node, word, at_mib):
-    node.shell(f"dd if=/dev/drbd0 bs=64k count=1 skip={at_mib * 16} iflag=direct status=none | "
-               f"cmp - <(yes {word} | head -c 64k)")
-
-
-def save(it, archive):
-    for node in it.cluster.nodes:
-        node.power_off()
-    top = Path(it.cluster.directory)
-    patterns = ("*/sdb1.img", "*/up/var/lib/lockstepd", "*/up/var/lib/drbd", "*/up/etc/lockstep.conf")
-    files = [each.relative_to(top) for pattern in patterns for each in sorted(top.glob(pattern))]
-    run("tar", "-C", top, "--sparse", "-cJf", archive, *files)
-
-
-def load(it, release, name):
-    run("tar", "-C", it.cluster.directory, "--overwrite", "-xf", FIXTURES / release / f"{name}.tar.xz")
-    it.cluster.start()
 
 
 def record(stage, release):
@@ -177,9 +153,9 @@ def released_positions_decide_the_resync_within_a_generation(stage):
 
 
 def released_checkpoints_reveal_a_restored_snapshot(stage):
-    for kind, version, peers in ("pair-v08", "v08", 1), ("mesh", "v09", 2):
+    for release, (kind, version, peers) in product(RELEASES[1:], (("pair-v08", "v08", 1), ("mesh", "v09", 2))):
         with deployment("released", stage, kind) as it:
-            load(it, "51837eae", f"{kind}-snapshot")
+            load(it, release, f"{kind}-snapshot")
             it.configure_resource()
             it.beta.shell(f"dd if={SNAPSHOT} of=/dev/sdb1 bs=1M oflag=direct")
             # An edit before apply-al keeps both the checkpoints and the log, whose last block is in use.
@@ -187,7 +163,7 @@ def released_checkpoints_reveal_a_restored_snapshot(stage):
             before = it.alpha.shell(dump)
             expect("checkpoint-own" in before, before)
             it.alpha.shell(f"drbdmeta --force 0 {version} /dev/sdb1 internal write-dev-uuid 1234")
-            same((it.alpha.shell(dump), uses_padding(it.alpha, kind)), (before, True))
+            same((it.alpha.shell(dump), uses_padding(it.alpha, kind)), (before, release == "51837eae"))
             ended(it.alpha.try_run("drbdadm", "apply-al", "r0"), 0, f"Marked additional {36 * peers} MB")
             for node in it.replicas:
                 node.shell("drbdadm up r0 && drbdadm down r0")
@@ -214,8 +190,13 @@ def the_original_drbdmeta_applies_a_log_with_a_checkpoint_block(stage):
 
 
 def released_history_standby_maintenance_undo_and_scrub_files_are_read(stage):
+    for release in RELEASES[1:]:
+        operation_goes_on(stage, release)
+
+
+def operation_goes_on(stage, release):
     with deployment("released", stage, "pair-v08") as it:
-        load(it, "51837eae", "pair-operated")
+        load(it, release, "pair-operated")
         it.configure_resource()
         for node in it.replicas:
             node.run("drbdadm", "up", "r0")

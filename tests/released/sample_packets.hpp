@@ -122,4 +122,17 @@ void each_later_sample(Use use) {
         wire::use_notice{0xb100, 0xb200, true, false, true});
 }
 
+// Calls use(rules, command, volume, payload) in the order of 30d5ab7b's file.
+template <class Use>
+void each_sample_of_0_3(Use use) {
+    using wire::command;
+    wire::protocol rules = mesh_rules;
+    rules.checks_integrity = true;
+    rules.mesh_version = 3;
+    use(rules, command::rs_equal_blocks, 1, wire::rs_equal_blocks{0x1100, 65536, {0x1201}});
+    use(rules, command::remote_log_order, 2, wire::remote_log_order{0x2100, 0x22, 0x2300});
+    use(rules, command::remote_log_receipt, 3, wire::remote_log_receipt{0x3100});
+    use(rules, command::lag_notice, wire::whole_resource, wire::lag_notice{0x4100, 0x4200});
+}
+
 } // namespace lockstep::released
