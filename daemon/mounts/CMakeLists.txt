@@ -1,6 +1,6 @@
 pkg_check_modules(LIBMOUNT REQUIRED IMPORTED_TARGET mount)
 lockstep_room(daemon/mounts
-  SOURCES mount_table.cpp processes.cpp
+  SOURCES file_system_state.cpp mount_table.cpp processes.cpp
   DEPENDS kernel/base
   LIBRARIES tl::expected
   PRIVATE fmt::fmt PkgConfig::LIBMOUNT)

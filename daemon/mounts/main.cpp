@@ -12,6 +12,7 @@
 #include <fmt/ranges.h>
 
 #include "daemon/mounts/device_sync.hpp"
+#include "daemon/mounts/file_system_state.hpp"
 #include "daemon/mounts/mount_removal.hpp"
 #include "daemon/mounts/processes.hpp"
 #include "daemon/mounts/unmount_program.hpp"
@@ -60,6 +61,27 @@ int test_file_system(const std::string& directory, bool writes) {
     return exit_broken;
 }
 
+int repair(const std::string& device) {
+    if (!is_marked_for_check(device)) {
+        return 0;
+    }
+    fmt::print("{} has recorded errors\n", device);
+    std::fflush(stdout);
+    ::execlp("e2fsck", "e2fsck", "-p", device.c_str(), nullptr);
+    return complain(fail_errno(errno, "cannot run e2fsck").value().text());
+}
+
+int name_full_file_system(const std::vector<std::string>& directories) {
+    for (const std::string& each : directories) {
+        if (const fullness level = fullness_of(each); level != fullness::has_room) {
+            fmt::print("the file system {} is {}\n", each,
+                       level == fullness::full ? "full" : "nearly full");
+            break;
+        }
+    }
+    return 0;
+}
+
 } // namespace
 
 int main(int argc, char** argv) try {
@@ -78,12 +100,18 @@ int main(int argc, char** argv) try {
     if ((verb == "reads" || verb == "writes") && objects.size() == 1) {
         return test_file_system(objects[0], verb == "writes");
     }
+    if (verb == "repair" && objects.size() == 1) {
+        return repair(objects[0]);
+    }
+    if (verb == "full") {
+        return name_full_file_system(objects);
+    }
     if (verb == "sync") {
         const auto synced = sync_devices(proc.get(), objects, sync_limit);
         return synced ? 0 : complain(synced.error().text());
     }
     return complain("usage: lockstep-unmount device DEVICE... | mount ID | sync DEVICE... | "
-                    "reads DIRECTORY | writes DIRECTORY");
+                    "reads DIRECTORY | writes DIRECTORY | repair DEVICE | full DIRECTORY...");
 } catch (const std::exception& problem) {
     std::fprintf(stderr, "lockstep-unmount: %s\n", problem.what());
     return exit_failed;

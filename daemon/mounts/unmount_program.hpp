@@ -7,6 +7,8 @@
 //                      gives up after sync_limit.
 //   reads DIRECTORY    Tests that the file system there can be read.
 //   writes DIRECTORY   Tests that it accepts a new file, which has no name and is gone at once.
+//   repair DEVICE      Becomes `e2fsck -p` if the file system there is marked for a check.
+//   full DIRECTORY...  Prints a line about the first file system that is full, or nearly so.
 //
 // The program tries once and kills no process. Its output has a line for each removed mount and
 // for each process that prevents a removal. The reason for a failure goes to standard error.

@@ -33,6 +33,10 @@ public:
     // returns.
     void run(daemon::program what, on_end ended);
     void cancel(); // kills it; nobody hears of it
+    // Empty unless a program runs.
+    std::string_view printed_so_far() const {
+        return child_ != nullptr && !is_next_ ? printed_ : std::string_view();
+    }
 
 private:
     void begin();

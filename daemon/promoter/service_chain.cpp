@@ -113,6 +113,7 @@ chain_facts service_chain::facts() const {
         step_facts& step = all.steps.emplace_back(sequence_.at(at));
         step.obstacle = runners_[at]->obstacle();
         step.was_slow = runners_[at]->was_slow();
+        step.progress = runners_[at]->progress();
         step.lease_was_restarted = runners_[at]->lease_was_restarted();
     }
     all.failure = sequence_.failure();

@@ -17,13 +17,14 @@ using kind = step_end::kind;
 using std::chrono::steady_clock;
 
 constexpr std::chrono::milliseconds attempt_again_after{500};
+constexpr std::chrono::seconds answers_soon{2};
 constexpr std::chrono::seconds answers_within{10}; // systemd, of what it knows
 
 } // namespace
 
 step_runner::step_runner(qb_loop_t* loop, const service_step& step,
                          std::span<const service_step> chain, hooks calls)
-    : step_(step), calls_(std::move(calls)), slot_(loop),
+    : step_(step), chain_(chain), calls_(std::move(calls)), slot_(loop),
       main_processes_(loop, calls_.may_have_failed), try_again_(loop, [this] { attempt(); }) {
     if (step.address) {
         guard_.emplace(loop, *step.address, [this](const std::string& line) { log(line); });
@@ -183,7 +184,39 @@ void step_runner::tell(const step_end& how) {
             return;
         }
     }
-    finish(how);
+    if (what_ == verb::start && how.how == kind::failed) {
+        finish_failed_start(how);
+    } else {
+        finish(how);
+    }
+}
+
+// A server seldom says on its standard error that it lacks space.
+void step_runner::finish_failed_start(const step_end& how) {
+    daemon::program test{{helper_program("lockstep-unmount"), "full"}, {}, {}, answers_soon};
+    for (const service_step& each :
+         chain_.first(static_cast<std::size_t>(&step_ - chain_.data()))) {
+        if (const auto* const mount = std::get_if<mount_step>(&each.what)) {
+            test.words.push_back(mount->directory);
+        }
+    }
+    if (test.words.size() == 2) {
+        finish(how);
+        return;
+    }
+    slot_.run(std::move(test), [this, how](const program_slot::program_end& end) {
+        const std::string full =
+            end.how.exit_code == 0 ? end.printed.substr(0, end.printed.find('\n')) : "";
+        finish({how.how, full.empty() ? how.reason : full + "; " + how.reason});
+    });
+}
+
+std::string step_runner::progress() const {
+    constexpr std::string_view mark = "lockstep-waits:";
+    const std::string_view printed = what_ == verb::start ? slot_.printed_so_far() : "";
+    const std::size_t at = printed.rfind(mark);
+    const std::string_view rest = at != printed.npos ? printed.substr(at + mark.size(), 300) : "";
+    return daemon::printable_line(rest.substr(0, rest.find('\n')));
 }
 
 void step_runner::finish(const step_end& how) {
@@ -220,13 +253,37 @@ void step_runner::start_mount(const mount_step& mount) {
     }
     std::error_code code;
     std::filesystem::create_directories(mount.directory, code); // mount says what is wrong with it
-    slot_.run(program_for(step_, verb::start, false),
+    if ((!mount.type.starts_with("ext") && mount.type != "auto") || has_option(mount, "ro") ||
+        has_option(mount, "bind") || has_option(mount, "rbind")) {
+        run_mount(mount);
+        return;
+    }
+    // The mount follows whatever the check says: errors that remain must not stop a failover, and
+    // the verdict goes on naming them.
+    slot_.run({{helper_program("lockstep-unmount"), "repair", mount.device},
+               {},
+               {},
+               std::chrono::milliseconds(step_.start_limit) / 2},
               [this, &mount](const program_slot::program_end& end) {
-                  // mount also fails if it has mounted, but cannot note that in a full /run.
-                  const bool is_mounted = end.how.exit_code.value_or(0) != 0 &&
-                                          look_at_mount(mount).state.how == kind::done;
-                  tell(is_mounted ? step_end{kind::done, {}} : end_of(step_, what_, end));
+                  if (!end.printed.empty()) {
+                      log(fmt::format("{}: {}(e2fsck: {})", step_.name, end.printed.substr(0, 1000),
+                                      end.how.text()));
+                  }
+                  run_mount(mount);
               });
+}
+
+void step_runner::run_mount(const mount_step& mount) {
+    daemon::program program = program_for(step_, verb::start, false);
+    program.limit -= std::min(
+        program.limit / 2,
+        std::chrono::duration_cast<std::chrono::milliseconds>(steady_clock::now() - began_));
+    slot_.run(std::move(program), [this, &mount](const program_slot::program_end& end) {
+        // mount also fails if it has mounted, but cannot note that in a full /run.
+        const bool is_mounted =
+            end.how.exit_code.value_or(0) != 0 && look_at_mount(mount).state.how == kind::done;
+        tell(is_mounted ? step_end{kind::done, {}} : end_of(step_, what_, end));
+    });
 }
 
 } // namespace lockstep::promoter

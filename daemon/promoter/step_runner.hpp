@@ -38,6 +38,8 @@ public:
     // seconds, except that a monitor which the daemon cannot start is tried until it can.
     void run(verb what, bool is_probe);
     const std::string& obstacle() const { return obstacle_; }
+    // What an agent says while its start waits; empty otherwise.
+    std::string progress() const;
     bool was_slow() const { return slow_monitor_.is_recent(); }
     bool lease_was_restarted() const { return guard_ && guard_->was_restarted(); }
 
@@ -53,8 +55,11 @@ private:
     void run_program();
     void monitor_mount(const mount_step& mount);
     void start_mount(const mount_step& mount);
+    void run_mount(const mount_step& mount);
+    void finish_failed_start(const step_end& how);
 
     const service_step& step_;
+    const std::span<const service_step> chain_;
     const hooks calls_;
     verb what_ = verb::look;
     bool is_probe_ = false;

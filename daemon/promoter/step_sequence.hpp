@@ -82,6 +82,7 @@ struct step_facts {
     // Both within the last minute:
     bool was_slow = false;            // a monitor took much longer than usual
     bool lease_was_restarted = false; // lockstep-address had died or hung
+    std::string progress{};           // what its start waits for
 };
 
 struct chain_failure {
