@@ -93,7 +93,7 @@ endforeach()
 
 # All that is installed, and nothing else.
 add_custom_target(programs DEPENDS lockstep-engine lockstep-notify lockstep-scope drbdadm drbdlinks drbdmeta
-                  drbdsetup lockstepd lockstep lockstep-address lockstep-unmount)
+                  drbdsetup lockstepd lockstep lockstep-address lockstep-facts lockstep-unmount)
 if(NOT LOCKSTEP_CORE)
   add_dependencies(programs lockstep-fence-handler lockstep-promotion-scores lockstep-stonith lockstep-ocf-drbd
                    lockstep-forecast lockstep-exporter check_drbd drbdmon lockstep-setup lockstep-scrub lockstep-divergence

@@ -159,6 +159,9 @@ void node_supervisor::tick() {
         use_.group.beat();
     }
     probe_absent_nodes();
+    if (ticks_ % ticks_per_round == 1 || services_.is_waiting()) {
+        services_.poll();
+    }
     if (ticks_ % ticks_per_round == 0) {
         watches_.ask(ticks_per_round * tick_interval);
     } else if (ticks_ % ticks_per_round == 1) {
@@ -432,6 +435,7 @@ node_health node_supervisor::own_health() const {
     }
     std::ranges::copy(use_.faults_of_files(), std::back_inserter(own.faults));
     std::ranges::copy(takeovers_.faults(), std::back_inserter(own.faults));
+    std::ranges::copy(services_.faults(), std::back_inserter(own.faults));
     for (const auto& [name, watch] : watches_.all()) {
         own.faults.insert(own.faults.end(), watch.found().faults.begin(),
                           watch.found().faults.end());
@@ -442,6 +446,9 @@ node_health node_supervisor::own_health() const {
     }
     for (const auto& [name, resource] : use_.resources.all()) {
         add_placement_warnings(*resource, node().plan, own.faults);
+        if (auto reason = services_.unexamined(*resource)) {
+            own.unexamined[name] = *std::move(reason);
+        }
         own.needs_fencing |= resource->escalated() == escalation::fencing;
         if (resource->terms().has_disk) {
             own.settings[name] = supervision::digest_of(resource->terms());

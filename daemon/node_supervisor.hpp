@@ -19,6 +19,7 @@
 #include "daemon/probes/network_watch.hpp"
 #include "daemon/probes/resource_watches.hpp"
 #include "daemon/probes/scheduling_probe.hpp"
+#include "daemon/probes/service_probe.hpp"
 #include "daemon/probes/takeover_probe.hpp"
 #include "daemon/probes/watchdog.hpp"
 #include "daemon/resources/local_resources.hpp"
@@ -105,6 +106,10 @@ private:
     const parts use_;
     probes::pacemaker_probe pacemaker_;
     probes::takeover_probe takeovers_;
+    probes::service_probe services_{loop_, use_.resources, pacemaker_, [this] {
+                                        report_health();
+                                        node().ports.changed();
+                                    }};
     std::set<std::string> fenceable_by_pacemaker_;
     probes::resource_watches watches_{loop_, use_.resources, use_.drbdadm, pacemaker_};
     std::map<node_id, other_node> others_;

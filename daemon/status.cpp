@@ -51,6 +51,16 @@ const supervision::takeover_outlook* outlook_on(const status_sources& from, node
     return &health->second.takeovers.at(resource);
 }
 
+// A daemon of 0.3.0 sends a report, but examines no service.
+std::string unexamined_on(const status_sources& from, node_id node, const std::string& resource) {
+    const auto health = from.supervisor.health().find(node);
+    if (health == from.supervisor.health().end() || health->second == supervision::node_health{}) {
+        return "lockstepd has not reported yet";
+    }
+    const auto found = health->second.unexamined.find(resource);
+    return found != health->second.unexamined.end() ? found->second : "";
+}
+
 // As each node's daemon has said.
 json nodes_of(const status_sources& from, const std::string& resource,
               const placement::reports::of_nodes& reports) {
@@ -67,6 +77,9 @@ json nodes_of(const status_sources& from, const std::string& resource,
                                 {"able", reported.able},
                                 {"services", word(reported.services)},
                                 {"trouble", reported.trouble}});
+        if (reported.primary) {
+            all.back()["unexamined"] = unexamined_on(from, node, resource);
+        }
         if (const auto health = from.supervisor.health().find(node);
             !reported.up_to_date && health != from.supervisor.health().end() &&
             health->second.resyncs.contains(resource)) {
@@ -264,6 +277,7 @@ json fault_of(const std::string& node, const supervision::fault& what) {
                   {"resource", what.resource},
                   {"text", what.text},
                   {"remedy", what.remedy},
+                  {"kind", what.kind},
                   {"ended", what.level == supervision::severity::recovered}};
 }
 

@@ -116,6 +116,7 @@ cluster_status::resource resource_of(const json& from, const node_names& names) 
             {each.at("name").get<std::string>(), is("primary"), on_record && is("up-to-date"),
              is("connected"), is("able"), each.value("trouble", ""), each.value("services", "none"),
              each.value("checked", false), is("running"), is("up-to-date")});
+        resource.replicas.back().unexamined = each.value("unexamined", "");
         if (each.contains("resync-percent")) {
             resource.replicas.back().resync_percent = static_cast<unsigned>(
                 std::clamp(each.at("resync-percent").get<double>(), 0.0, 100.0));
@@ -152,7 +153,8 @@ cluster_status cluster_of(const json& from) {
          {std::pair{"faults", &status.faults}, {"warnings", &status.warnings}}) {
         for (const json& each : from.value(key, json::array())) {
             list->push_back({each.at("node"), each.at("part"), each.at("resource"), each.at("text"),
-                             each.value("remedy", ""), each.value("ended", false)});
+                             each.value("remedy", ""), each.value("ended", false),
+                             each.value("kind", "")});
         }
     }
     for (const json& each : from.value("history", json::array())) {
@@ -181,8 +183,8 @@ cluster_status cluster_of(const json& from) {
 
 } // namespace
 
-std::string cluster_status::fault::line(std::string_view kind) const {
-    return fmt::format("{} {} on {}: {}.{}", part, kind, node, text,
+std::string cluster_status::fault::line(std::string_view level) const {
+    return fmt::format("{} {} on {}: {}.{}", part, level, node, text,
                        remedy.empty() ? "" : " " + remedy + ".");
 }
 

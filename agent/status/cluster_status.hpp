@@ -43,6 +43,7 @@ struct cluster_status {
         bool is_running = true;  // its engine
         bool is_up_to_date = false;
         std::optional<unsigned> resync_percent{};
+        std::string unexamined{}; // of a Primary: why it cannot say yet what its service does
     };
     struct record {
         std::string primary; // empty: none
@@ -83,9 +84,10 @@ struct cluster_status {
         std::string text;
         std::string remedy{};
         bool has_ended = false;
+        std::string kind{}; // of a finding about a service, as lockstepd(8) lists them
 
-        // `kind`: "fault" or "warning".
-        std::string line(std::string_view kind) const;
+        // `level`: "fault" or "warning".
+        std::string line(std::string_view level) const;
     };
 
     std::string self;

@@ -224,7 +224,8 @@ std::optional<verdict> judge::against_nodes() const {
     }
     for (const cluster_status::fault& each : cluster_.faults) {
         if (endangers(each)) {
-            return not_safe(fmt::format("on {}, {}.", called(each.node), each.text));
+            return not_safe(fmt::format("on {}, {}.{}", called(each.node), each.text,
+                                        each.kind.empty() ? "" : " " + each.remedy + "."));
         }
     }
     return std::nullopt;
@@ -261,6 +262,9 @@ std::optional<verdict> judge::against_manager() const {
             return unknown(fmt::format("{} has not checked yet whether it could take over",
                                        called(each.node)));
         }
+    }
+    if (!primary_->unexamined.empty()) {
+        return unknown(fmt::format("on {}, {}", called(primary_->node), primary_->unexamined));
     }
     return std::nullopt;
 }
@@ -319,6 +323,12 @@ verdict of_cluster(const cluster_status& cluster, const cluster_status::resource
                                local);
     made.how = std::max(made.how, service.how);
     made.sentence = joined(service.sentence, made.sentence);
+    for (const cluster_status::fault& each : cluster.warnings) {
+        if (each.resource == resource.name && !each.kind.empty() && !each.has_ended) {
+            made.how = std::max(made.how, urgency::soon);
+            made.sentence += fmt::format(" Warning: {}. {}.", each.text, each.remedy);
+        }
+    }
     return made;
 }
 

@@ -9,6 +9,7 @@
 #include "daemon/facts/unit_family.hpp"
 #include "daemon/mounts/processes.hpp"
 #include "daemon/process/run_to_end.hpp"
+#include "daemon/process/shell.hpp"
 
 namespace lockstep::facts {
 
@@ -46,12 +47,10 @@ result<std::vector<written_file>> files_written_by(std::span<const std::string> 
     return all;
 }
 
-// The command may hold a password, so it is no argument.
 daemon::program data_paths_program(const std::string& command) {
-    return {{"/bin/sh", "-c", "cd / && eval \"$LOCKSTEP_COMMAND\""},
-            {},
-            {"LOCKSTEP_COMMAND=" + command},
-            std::chrono::seconds(10)};
+    daemon::program made = daemon::shell_program("cd /; " + command);
+    made.limit = std::chrono::seconds(10);
+    return made;
 }
 
 result<std::vector<std::string>> data_paths_in(const daemon::child_end& end,

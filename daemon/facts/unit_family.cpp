@@ -38,11 +38,13 @@ void add_unit(const properties& unit, unit_family& into) {
 
 } // namespace
 
-// A socket with Accept=yes starts an instance for each connection.
-bool unit_family::contains(const std::string& unit) const {
+std::string socket_of_instance(const std::string& unit) {
     const std::size_t at = unit.find('@');
-    return names.contains(unit) ||
-           (at != std::string::npos && names.contains(unit.substr(0, at) + ".socket"));
+    return at != std::string::npos ? unit.substr(0, at) + ".socket" : "";
+}
+
+bool unit_family::contains(const std::string& unit) const {
+    return names.contains(unit) || names.contains(socket_of_instance(unit));
 }
 
 daemon::program question_about_units(std::span<const std::string> units) {

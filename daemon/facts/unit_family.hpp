@@ -19,6 +19,9 @@ struct unit_family {
     bool contains(const std::string& unit) const;
 };
 
+// A socket with Accept=yes starts an instance for each connection. Empty: `unit` is no instance.
+std::string socket_of_instance(const std::string& unit);
+
 daemon::program question_about_units(std::span<const std::string> units);
 
 // From the output of that program. It ignores what it does not understand.

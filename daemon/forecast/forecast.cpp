@@ -209,6 +209,10 @@ std::vector<cib::resource> members_of(const cib::configuration& all, const std::
             const auto* const around = all.find_collection(outermost(all, each.id));
             members.push_back(each);
             members.back().has_plain_parameters &= around == nullptr || !around->is_clone;
+            // A primitive inherits the meta attributes of its group.
+            if (const auto* const group = all.find_collection(each.parent)) {
+                members.back().meta.insert(group->meta.begin(), group->meta.end());
+            }
         }
     }
     return members;

@@ -154,7 +154,8 @@ result<> answer(const question& asked, const std::string& directory) {
         for (const auto& [resource, hosts] : asked.hosts) {
             all[resource] = forecast::forecast_for(seen, resource, hosts);
             for (const cib::resource& each : forecast::members_of(seen.configuration, resource)) {
-                nlohmann::json member = {{"id", each.id}, {"agent", each.agent}};
+                nlohmann::json member = {
+                    {"id", each.id}, {"agent", each.agent}, {"meta", each.meta}};
                 if (each.has_plain_parameters) {
                     member["parameters"] = each.parameters;
                 }

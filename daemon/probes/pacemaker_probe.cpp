@@ -27,6 +27,14 @@ static std::vector<promoter::service_step> steps_in(const nlohmann::json& answer
     return promoter::steps_for(service);
 }
 
+static promoter::service_declarations declarations_in(const nlohmann::json& answer) {
+    promoter::service_declarations all;
+    for (const nlohmann::json& each : answer.value("members", nlohmann::json::array())) {
+        promoter::add_declarations(each.value("meta", std::map<std::string, std::string>{}), all);
+    }
+    return all;
+}
+
 pacemaker_probe::pacemaker_probe(qb_loop_t* loop, std::string node, hooks calls)
     : loop_(loop), node_(std::move(node)), calls_(std::move(calls)),
       slot_(loop, std::size_t{1} << 20U), poll_(loop, [this] { poll(); }),
@@ -57,6 +65,11 @@ pacemaker_probe::steps_of(const std::string& resource) const {
     return found != steps_.end() ? found->second : std::span<const promoter::service_step>();
 }
 
+promoter::service_declarations pacemaker_probe::declarations_of(const std::string& resource) const {
+    const auto found = declarations_.find(resource);
+    return found != declarations_.end() ? found->second : promoter::service_declarations{};
+}
+
 // Whoever has just changed the configuration must not see the verdict from before.
 void pacemaker_probe::configuration_written() {
     if (!basis_.empty()) {
@@ -73,6 +86,7 @@ void pacemaker_probe::poll() {
         basis_.clear();
         forecasts_.clear();
         steps_.clear();
+        declarations_.clear();
         poll_.set(version_poll_interval);
         return;
     }
@@ -112,6 +126,7 @@ void pacemaker_probe::simulate(const std::string& version) {
                   read.get_to(forecasts_);
                   for (const auto& [resource, answer] : read.items()) {
                       steps_[resource] = steps_in(answer);
+                      declarations_[resource] = declarations_in(answer);
                   }
                   basis_ = basis;
                   simulated_at_ = clock::now();

@@ -33,6 +33,7 @@ public:
     bool is_managed(const std::string& resource) const;
     // The resources that Pacemaker would have to start here in a takeover.
     std::span<const promoter::service_step> steps_of(const std::string& resource) const;
+    promoter::service_declarations declarations_of(const std::string& resource) const;
     // Tells Pacemaker that the replica here has failed, so that it need not wait for a monitor.
     void report_failure(const std::string& resource);
 
@@ -50,6 +51,7 @@ private:
     const hooks calls_;
     std::map<std::string, status::pacemaker_forecast> forecasts_;
     std::map<std::string, std::vector<promoter::service_step>> steps_;
+    std::map<std::string, promoter::service_declarations> declarations_;
     std::string basis_; // the version and the question that they are for
     std::string problem_;
     clock::time_point simulated_at_;

@@ -87,6 +87,11 @@ void resource_watch::examine_steps(const daemon::local_resource& resource) {
                                      "lockstepd cannot check " + each.name + ": " + each.obstacle,
                                      "Check memory and the limits of lockstepd there",
                                      supervision::severity::degraded});
+        } else if (!each.progress.empty()) {
+            found_.faults.push_back({"service", resource_,
+                                     "the start of " + each.name + " waits: " + each.progress,
+                                     "If that lasts, correct the server or its check",
+                                     supervision::severity::degraded, "start-waits"});
         } else if (each.was_slow) {
             found_.faults.push_back(
                 {"service", resource_,

@@ -48,7 +48,8 @@ std::optional<step_kind> step_kind_for(const pacemaker_primitive& primitive) {
         return unit_step{rest};
     }
     if (agent.starts_with("lsb:")) {
-        return command_step{rest.starts_with('/') ? rest : "/etc/init.d/" + rest, {}, {}};
+        return command_step{
+            rest.starts_with('/') ? rest : "/etc/init.d/" + rest, {}, {}, primitive.id};
     }
     return std::nullopt;
 }
@@ -85,7 +86,9 @@ std::map<std::string, std::string> meta_attributes_for(const service_declaration
 
 void add_declarations(const std::map<std::string, std::string>& meta, service_declarations& into) {
     for (const auto& [name, value] : meta) {
-        if (name == data_paths_attribute && !value.empty()) {
+        // Each member of a group has the group's attributes.
+        if (name == data_paths_attribute && !value.empty() &&
+            std::ranges::count(into.data_paths, value) == 0) {
             into.data_paths.push_back(value);
         } else if (name == local_files_attribute || name == unchecked_addresses_attribute) {
             std::istringstream words(value);

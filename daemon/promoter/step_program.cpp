@@ -179,6 +179,7 @@ daemon::program program_for(const service_step& step, verb what, bool is_probe,
                                                                                  : command.monitor);
         made.words = shell.words;
         made.environment = shell.environment;
+        made.environment.push_back(std::string(command_instance_entry) + command.instance);
     }
     return made;
 }

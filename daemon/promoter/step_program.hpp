@@ -11,6 +11,9 @@
 
 namespace lockstep::promoter {
 
+// The programs of a step `command` have its instance behind this in their environment.
+constexpr std::string_view command_instance_entry = "LOCKSTEP_STEP=";
+
 // With the step's limit. `is_probe`: it is looked at without knowing whether it was ever started
 // here, which agents answer more kindly. Mounts are looked at and stopped by other means. `unit`:
 // what is known of a step that is one.

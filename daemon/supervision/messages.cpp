@@ -11,7 +11,6 @@ namespace lockstep::supervision {
 
 using json = nlohmann::json;
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(fault, part, resource, text, remedy, level)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(exclusion, node)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(standby_order, node, standby)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(maintenance_order, resource)
@@ -26,6 +25,22 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(notices_handled, ids, are_done)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(kept_notes, maintenance, history)
 static void to_json(json& /*to*/, const heartbeat& /*from*/) {}
 static void from_json(const json& /*from*/, heartbeat& /*to*/) {}
+
+static void to_json(json& to, const fault& from) {
+    to = {{"part", from.part},
+          {"resource", from.resource},
+          {"text", from.text},
+          {"remedy", from.remedy},
+          {"level", from.level}};
+    if (!from.kind.empty()) {
+        to["kind"] = from.kind;
+    }
+}
+
+static void from_json(const json& from, fault& to) {
+    to = {from.at("part"),   from.at("resource"), from.at("text"),
+          from.at("remedy"), from.at("level"),    from.value("kind", "")};
+}
 
 static void to_json(json& to, const takeover_outlook& from) {
     to = {{"promotion", from.promotion},
@@ -52,6 +67,9 @@ static void to_json(json& to, const node_health& from) {
           {"leased_addresses", from.leased_addresses},
           {"unconnected", from.unconnected},
           {"settings", from.settings}};
+    if (!from.unexamined.empty()) {
+        to["unexamined"] = from.unexamined;
+    }
     if (!from.takeovers.empty()) {
         to["takeovers"] = from.takeovers;
     }
@@ -68,6 +86,9 @@ static void from_json(const json& from, node_health& to) {
     from.at("leased_addresses").get_to(to.leased_addresses);
     from.at("unconnected").get_to(to.unconnected);
     from.at("settings").get_to(to.settings);
+    if (from.contains("unexamined")) {
+        from.at("unexamined").get_to(to.unexamined);
+    }
     if (from.contains("takeovers")) {
         from.at("takeovers").get_to(to.takeovers);
     }

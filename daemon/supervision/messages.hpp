@@ -35,6 +35,7 @@ struct fault {
     std::string text;
     std::string remedy{};
     severity level = severity::failed;
+    std::string kind{}; // of a finding about a service: one of the words that lockstepd(8) lists
 
     bool operator==(const fault&) const = default;
 };
@@ -63,6 +64,8 @@ struct node_health {
     std::set<std::string> maintenance;
     std::set<std::string> leased_addresses; // resources whose addresses expire by themselves
     std::map<std::string, std::set<node_id>> unconnected; // the peers that each mesh lacks here
+    // Why the faults may lack a finding about the service of a resource; none before release 0.4.0.
+    std::map<std::string, std::string> unexamined;
     std::map<std::string, std::uint32_t> settings;     // digests of what must be equal on all nodes
     std::map<std::string, takeover_outlook> takeovers; // by resource; none before release 0.3.0
     std::map<std::string, unsigned> resyncs; // percent, of those that run to or from this node

@@ -52,6 +52,6 @@ also_named(lockstep.8 lockstep-setup.8 lockstep-notify.8 notify.sh.8 notify-spli
            unsnapshot-resync-target-lvm.sh.8)
 also_named(lockstep-engine.8 lockstep-scope.8)
 also_named(drbdsetup.8 drbdsetup-84.8)
-also_named(lockstepd.8 lockstep-address.8 lockstep-forecast.8 lockstep-promotion-scores.8 lockstep-stonith.8 lockstep-unmount.8)
+also_named(lockstepd.8 lockstep-address.8 lockstep-facts.8 lockstep-forecast.8 lockstep-promotion-scores.8 lockstep-stonith.8 lockstep-unmount.8)
 
 add_custom_target(manual ALL DEPENDS ${pages})

@@ -6,6 +6,9 @@
 #include <cstring>
 #include <filesystem>
 
+#include "daemon/facts/inquiry.hpp"
+#include "daemon/facts/listeners.hpp"
+#include "daemon/facts/outside_writes.hpp"
 #include "daemon/facts/process_facts.hpp"
 #include "daemon/facts/service_files.hpp"
 #include "daemon/facts/unit_family.hpp"
@@ -118,6 +121,38 @@ void declarations_are_no_steps_and_reach_pacemaker(void**) {
     }
 }
 
+void a_subject_has_what_the_steps_start(void**) {
+    const auto read = recipe::parse_recipe(
+        "services { mount /dev/drbd0 /srv/a ext4; unit a; ocf heartbeat:apache web { }\n"
+        "command b { start \"systemctl -q start b c.socket >/dev/null; systemctl stop d && "
+        "/etc/init.d/e start\"; stop x; monitor y; }\n"
+        "address 192.0.2.1/24 eth0; address fd00::1/64 eth0; unchecked-addresses fd00::1; }\n",
+        "f", "r");
+    const subject its = subject_of(read->steps, read->declared);
+    assert_true(its.units == (words{"a.service", "b.service", "c.socket", "e.service"}));
+    assert_true(its.instances == (words{"web", "r/b"}));
+    assert_true(its.addresses == words{"192.0.2.1"});
+    assert_true(question_in(to_line(question{{"r", its}}))->at("r") == its);
+}
+
+void a_socket_accepts_the_addresses_of_its_family(void**) {
+    listener any_of_ipv6;
+    assert_true(any_of_ipv6.accepts("fd00::1") && any_of_ipv6.accepts("192.0.2.1"));
+    any_of_ipv6.is_ipv6_only = true;
+    assert_true(any_of_ipv6.accepts("fd00::1") && !any_of_ipv6.accepts("192.0.2.1"));
+    const listener any_of_ipv4{{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff}};
+    assert_true(!any_of_ipv4.accepts("fd00::1") && any_of_ipv4.accepts("192.0.2.1"));
+    const listener bound{{0xfd, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1}};
+    assert_true(bound.accepts("fd00::1") && !bound.accepts("fd00::2"));
+}
+
+void only_newer_processes_show_a_restart(void**) {
+    const outside_write write{"a.service", true, {100, 7}, "a"};
+    assert_false(was_restarted(write, {{"a.service", {100, 7}}}));
+    assert_false(was_restarted(write, {{"b.service", {200, 9}}}));
+    assert_true(was_restarted(write, {{"a.service", {100, 8}}}));
+}
+
 } // namespace
 
 int main() {
@@ -127,6 +162,9 @@ int main() {
         cmocka_unit_test(a_unit_stands_for_its_members),
         cmocka_unit_test(data_paths_are_whole_paths_from_a_command_that_succeeds),
         cmocka_unit_test(declarations_are_no_steps_and_reach_pacemaker),
+        cmocka_unit_test(a_subject_has_what_the_steps_start),
+        cmocka_unit_test(a_socket_accepts_the_addresses_of_its_family),
+        cmocka_unit_test(only_newer_processes_show_a_restart),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
