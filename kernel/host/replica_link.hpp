@@ -31,6 +31,7 @@ public:
     void close_link() override;
     void want_send(replica::channel which) override;
     void set_send_buffer(std::uint64_t bytes) override { buffer_.set_limit(bytes); }
+    std::uint64_t buffered_bytes() const override { return buffer_.buffered_bytes(); }
     void send_frames_from(std::uint64_t offset) override { compression_.send_frames_from(offset); }
     void set_compression(bool is_on) override { compression_.set_compression(is_on); }
     void receive_frames() override { compression_.receive_frames(); }

@@ -32,6 +32,11 @@ auto fields_of(roster& of) {
     return std::tie(of.id, of.lineage, of.position, of.recipients, of.in_step, of.witnesses);
 }
 
+auto fields_of(early_roster& of) {
+    return std::tuple_cat(std::tie(of.follows), fields_of(of.set),
+                          std::tie(of.set.voters.current, of.set.voters.next));
+}
+
 auto fields_of(in_step_notice& of) {
     return std::tie(of.roster);
 }
@@ -108,6 +113,10 @@ bool makes_sense(const replica_report& said) {
 bool makes_sense(const roster& said) {
     return said.id != 0 && said.members() >> nodes_max == 0 &&
            (said.in_step & ~said.recipients) == 0;
+}
+
+bool makes_sense(const early_roster& said) {
+    return said.follows != 0 && makes_sense(said.set);
 }
 
 bool makes_sense(const in_step_notice& said) {
@@ -194,6 +203,19 @@ void encode(byte_writer& to, const roster& value, const protocol& rules) {
 template <>
 result<roster> decode(command code, const_byte_span payload, const protocol& rules) {
     return take_fields<roster>(code, payload, rules);
+}
+
+std::size_t encoded_bytes(const early_roster&, const protocol& rules) {
+    return fixed_bytes(command::early_roster, rules);
+}
+
+void encode(byte_writer& to, const early_roster& value, const protocol& rules) {
+    put_fields(to, value, rules);
+}
+
+template <>
+result<early_roster> decode(command code, const_byte_span payload, const protocol& rules) {
+    return take_fields<early_roster>(code, payload, rules);
 }
 
 std::size_t encoded_bytes(const in_step_notice&, const protocol& rules) {

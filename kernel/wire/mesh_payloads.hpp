@@ -85,6 +85,14 @@ struct roster {
     bool operator==(const roster&) const = default;
 };
 
+// A roster that may overtake the writes before it.
+struct early_roster {
+    std::uint64_t follows = 0; // the id of the roster that was sent before
+    roster set;
+
+    bool operator==(const early_roster&) const = default;
+};
+
 // Those who are in step by this roster have all writes that have had their PEER_ACK.
 struct in_step_notice {
     std::uint64_t roster = 0;
@@ -153,6 +161,11 @@ std::size_t encoded_bytes(const roster& value, const protocol& rules);
 void encode(byte_writer& to, const roster& value, const protocol& rules);
 template <>
 result<roster> decode(command code, const_byte_span payload, const protocol& rules);
+
+std::size_t encoded_bytes(const early_roster& value, const protocol& rules);
+void encode(byte_writer& to, const early_roster& value, const protocol& rules);
+template <>
+result<early_roster> decode(command code, const_byte_span payload, const protocol& rules);
 
 std::size_t encoded_bytes(const in_step_notice& value, const protocol& rules);
 void encode(byte_writer& to, const in_step_notice& value, const protocol& rules);

@@ -132,6 +132,7 @@ constexpr std::array rows{
     row{c::forward_request, "FORWARD_REQUEST", place::data, 22, tail::none, with_mesh_3},
     row{c::forward_data, "FORWARD_DATA", place::data, 24, tail::data, with_mesh_3},
     row{c::forward_reply, "FORWARD_REPLY", place::data, 9, tail::none, with_mesh_3},
+    row{c::early_roster, "EARLY_ROSTER", place::meta, 320, tail::none, with_mesh_3},
     row{c::checkpoint, "CHECKPOINT", place::data, 33, tail::none, with_integrity},
     row{c::scrub_request, "SCRUB_REQUEST", place::data, 30, tail::none, with_integrity},
     row{c::scrub_reply, "SCRUB_REPLY", place::data, 522, tail::none, with_integrity},

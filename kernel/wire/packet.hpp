@@ -101,6 +101,7 @@ enum class command : std::uint16_t {
     forward_request = 0x4c08,
     forward_data = 0x4c09,
     forward_reply = 0x4c0a,
+    early_roster = 0x4c0b,
     // Ours, with protocol::checks_integrity.
     checkpoint = 0x4c10,
     scrub_request = 0x4c11,

@@ -34,6 +34,7 @@ lockstep_stories(fencing fencing_disk fencing_promotion fencing_resync fencing h
 lockstep_stories(mesh mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_indirect_resync mesh_lease
                  mesh_membership mesh_pass_on mesh_policies mesh_primaries mesh_protocols mesh_quorum
                  mesh_reconfiguration mesh_resize mesh_restart mesh_resync mesh_split_brain mesh_status mesh_stream)
+lockstep_stories(mesh mesh_backlog)
 lockstep_stories(resize resize_faults resize_races resize volume_added volume_removed)
 lockstep_stories(resync full_sync_start generation large_bitmap large_volume lasting_marks locked_areas pace
                  resync_order split_brain sync_end)

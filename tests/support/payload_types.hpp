@@ -121,6 +121,8 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::replica_report>{});
     case roster:
         return visit(payload_type<wire::roster>{});
+    case early_roster:
+        return visit(payload_type<wire::early_roster>{});
     case in_step_notice:
         return visit(payload_type<wire::in_step_notice>{});
     case resize_request:

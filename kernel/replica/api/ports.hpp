@@ -117,6 +117,8 @@ public:
     virtual void want_receive(channel which) = 0;
     // Until the link is closed, the data connection may take so many bytes beyond the socket's.
     virtual void set_send_buffer(std::uint64_t /*bytes*/) {}
+    // So many of them wait there now.
+    virtual std::uint64_t buffered_bytes() const { return 0; }
     // What the data connection sends travels in frames, from that byte of its stream on.
     virtual void send_frames_from(std::uint64_t /*offset*/) {}
     virtual void set_compression(bool /*is_on*/) {}

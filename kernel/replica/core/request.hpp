@@ -46,7 +46,7 @@ struct peer_half : list_hook<in_epoch> {
     bool net_done = true;           // covered by a barrier ack, or the peer has no part in it
     bool awaits_barrier = false;    // FUA whose acknowledgement is not enough: see net_done
     bool lacks_it = false;          // its bits were set because the peer does not get it
-    bool may_set_in_sync = false;   // the peer may call the block in sync when it has written it
+    bool may_set_in_sync = false;   // sent in a resync: WRITE_ACK may call the block in sync
     bool settles_block = false;     // the peer has it, in a resync, and our disk not yet
     bool counted_in_flight = false; // see congestion
     instant sent_at = 0;

@@ -102,9 +102,8 @@ void machinery::wait_idle(bool may_wait, std::function<void(bool)> done) {
 
 // A send buffer may take longer to drain.
 void machinery::idle_wait_expired() {
-    const bool drains = std::ranges::any_of(peers, [this](const replica::peer* each) {
-        return each->link.buffer_bytes() != 0 && !each->transfers.drained() &&
-               each->transfers.last_progress() + idle_wait_max > now();
+    const bool drains = std::ranges::any_of(peers, [this](replica::peer* each) {
+        return !each->transfers.drained() && each->link.last_progress() + idle_wait_max > now();
     });
     drains ? idle_deadline_.arm(now() + idle_wait_max) : answer_idle(false);
 }

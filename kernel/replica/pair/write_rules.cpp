@@ -28,16 +28,24 @@ void check_congestion(peer_volume& target) {
     machinery& all = *target.own.owner;
     // Without good data of our own, on a disk that stays, there is nothing to be ahead with.
     if (peer_of(all).net.on_congestion == options::on_congestion::block ||
-        !peer_of(all).link.rules.has_ahead_behind() ||
-        target.state.connection != connection::connected || !target.own.counts_here()) {
+        !peer_of(all).link.rules.has_ahead_behind() || !target.own.counts_here()) {
         return;
     }
-    const std::string why = threshold_reached(target, peer_of(all).net);
+    const bool is_source = is_sync_source(target.state.connection);
+    if (!is_source && target.state.connection != connection::connected) {
+        return;
+    }
+    const std::string why =
+        is_source ? buffer_is_full(target) : threshold_reached(target, peer_of(all).net);
     if (why.empty()) {
         return;
     }
     if (peer_of(all).net.on_congestion == options::on_congestion::disconnect) {
         peer_of(all).disconnect_at_once("congestion: " + why);
+        return;
+    }
+    if (is_source) { // the next handshake continues the resync
+        peer_of(all).reconnect("congestion: " + why);
         return;
     }
     all.log(log_level::info, target, "congestion: " + why);

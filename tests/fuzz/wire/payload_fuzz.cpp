@@ -77,6 +77,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     check_of_mesh<wire::node_report>(wire::command::node_report, input);
     check_of_mesh<wire::replica_report>(wire::command::replica_report, input);
     check_of_mesh<wire::roster>(wire::command::roster, input);
+    check_of_mesh<wire::early_roster>(wire::command::early_roster, input);
     check_of_mesh<wire::in_step_notice>(wire::command::in_step_notice, input);
     check_of_mesh<wire::resize_request>(wire::command::resize_request, input);
     check_of_mesh<wire::resize_reply>(wire::command::resize_reply, input);

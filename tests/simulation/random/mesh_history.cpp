@@ -32,6 +32,15 @@ public:
         if (has_all_faults_) {
             faults_.draw_timer_order();
         }
+        // The meta connection then overtakes a backlog of writes.
+        if ((settings.distant_protocol == options::protocol::a || settings.protocol_changes) &&
+            random.percent(50)) {
+            const unsigned distant = settings.disks - 1;
+            for (unsigned id = 0; id < distant; ++id) {
+                between(id, distant).faults.data_bytes_per_second = random.between(200, 2000)
+                                                                    << 10U;
+            }
+        }
     }
 
     run_result run() {

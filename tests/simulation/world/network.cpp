@@ -79,9 +79,10 @@ void network::close(unsigned side) {
     if (vanishes(side)) {
         return; // the other end finds out by itself
     }
-    // What was sent before arrives first.
-    instant last = events_.now();
-    for (const stream& each : link->from[side]) {
+    // What was sent before arrives first, except for the backlog of a slow link.
+    instant last = events_.now() + faults.delay_min;
+    for (const stream& each :
+         std::span(link->from[side]).subspan(faults.data_bytes_per_second != 0 ? 1 : 0)) {
         last = std::max(last, each.last_arrival);
     }
     events_.at(last + random_.below(1'000'000), [this, link, other] { end_for(*link, other, 0); });
@@ -134,6 +135,12 @@ void network::hold_up_one_channel(random_source& choices) {
     bool& is_cut = sides.at(choices.below(2));
     is_cut = true;
     events_.after(choices.below(200'000'000), [&is_cut] { is_cut = false; });
+}
+
+std::uint64_t network::buffered_bytes(unsigned side) const {
+    return of_[side] != nullptr && faults.data_bytes_per_second != 0
+               ? of_[side]->from[side][0].on_the_way_bytes
+               : 0;
 }
 
 void network::want_send(unsigned side, channel which) {
@@ -189,8 +196,10 @@ void network::pump(connection& link, unsigned side, std::size_t which) {
     }
     out.on_the_way_bytes += bytes.size();
     out.on_the_way.push_back(std::move(bytes));
-    const instant when =
-        std::max(out.last_arrival, events_.now() + random_.below(faults.delay_max + 1));
+    const std::uint64_t rate = which == 0 ? faults.data_bytes_per_second : 0;
+    const instant delay = faults.delay_min + random_.below(faults.delay_max + 1);
+    const instant when = std::max(out.last_arrival, events_.now() + delay) +
+                         (rate != 0 ? size * 1'000'000'000 / rate : 0);
     out.last_arrival = when;
     events_.at(when, [this, &link, side, which] { arrive(link, side, which); });
     nodes_[side]->sent(static_cast<channel>(which), size, ids_[side]);

@@ -31,6 +31,10 @@ struct network_faults {
     // And for the answers alone.
     std::array<bool, 2> meta_cut_from{};
     instant delay_max = 200'000;
+    // A long link. Its data channel carries so many bytes a second, and the rest of the window
+    // waits in the sender's buffer; 0: no limit.
+    instant delay_min = 0;
+    std::uint64_t data_bytes_per_second = 0;
     bool cuts_anywhere = true; // packets arrive in parts, too
     std::size_t window_bytes = 256 * 1024;
 };
@@ -54,6 +58,7 @@ public:
 
     network_faults faults;
     network_dialect dialect;
+    std::array<std::uint64_t, 2> send_buffers{}; // as each side has last asked for
     // May change what a side sends, before it arrives.
     std::function<void(unsigned from, channel which, std::vector<std::byte>& bytes)> tamper;
     // `other`: what that node calls the one at the other side.
@@ -74,6 +79,7 @@ public:
     void break_connection();
     // One direction of one socket stands still for a moment, as after a lost segment.
     void hold_up_one_channel(random_source& choices);
+    std::uint64_t buffered_bytes(unsigned side) const;
     bool connected() const { return current_ != nullptr; }
 
 protected:

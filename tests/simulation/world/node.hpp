@@ -105,6 +105,8 @@ struct cable final : replica::link_ports {
         const replica_scope scope(false);
         net->want_send(side, which);
     }
+    void set_send_buffer(std::uint64_t bytes) override { net->send_buffers.at(side) = bytes; }
+    std::uint64_t buffered_bytes() const override { return net->buffered_bytes(side); }
     void want_receive(channel which) override {
         const replica_scope scope(false);
         net->want_receive(side, which);

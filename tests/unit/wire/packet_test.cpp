@@ -217,29 +217,15 @@ void packets_of_version_122_are_read_in_their_earlier_form(void**) {
 }
 
 void every_command_has_a_name_and_a_socket(void**) {
-    constexpr std::array of_mesh{command::scrub_data,
-                                 command::scrub_reply,
-                                 command::scrub_request,
-                                 command::checkpoint,
-                                 command::node_report,
-                                 command::replica_report,
-                                 command::roster,
-                                 command::in_step_notice,
-                                 command::resize_request,
-                                 command::resize_reply,
-                                 command::forward_grant,
-                                 command::forward_request,
-                                 command::forward_data,
-                                 command::forward_reply,
-                                 command::use_notice,
-                                 command::rs_equal_blocks,
-                                 command::rs_compare_request,
-                                 command::remote_log_order,
-                                 command::remote_log_receipt,
-                                 command::remote_log_ranges,
-                                 command::frames_follow,
-                                 command::lag_notice,
-                                 command::security_notice};
+    constexpr std::array of_mesh{
+        command::scrub_data,       command::scrub_reply,        command::scrub_request,
+        command::checkpoint,       command::node_report,        command::replica_report,
+        command::roster,           command::early_roster,       command::in_step_notice,
+        command::resize_request,   command::resize_reply,       command::forward_grant,
+        command::forward_request,  command::forward_data,       command::forward_reply,
+        command::use_notice,       command::rs_equal_blocks,    command::rs_compare_request,
+        command::remote_log_order, command::remote_log_receipt, command::remote_log_ranges,
+        command::frames_follow,    command::lag_notice,         command::security_notice};
     for (unsigned value = 0; value <= UINT16_MAX; ++value) {
         const command code{static_cast<std::uint16_t>(value)};
         const bool listed = std::ranges::count(support::all_commands, code) +

@@ -4,7 +4,7 @@
 //     Ahead     --(the peer has acknowledged all that was sent)-----> SyncSource
 //
 // While Ahead the peer is only told which blocks it lacks (OUT_OF_SYNC), and its disk is Outdated.
-// With `disconnect` the connection is given up instead.
+// With `disconnect` the connection is given up instead. A resync ends when the send buffer is full.
 #pragma once
 
 #include <string>
@@ -35,5 +35,7 @@ private:
 
 // Which limit is reached, in words; empty if there is room.
 std::string threshold_reached(const peer_volume& target, const options::net_options& net);
+// The same for buffer-size alone. A resync is given up only for that limit, at which writes wait.
+std::string buffer_is_full(const peer_volume& target);
 
 } // namespace lockstep::replica

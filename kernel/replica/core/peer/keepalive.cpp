@@ -155,9 +155,7 @@ void keepalive::check_stalled() {
         stalled_for_ = 0;
     }
     // The time that a write spends in the send buffer is not the peer's fault.
-    const instant oldest =
-        std::max(peer_.transfers.oldest_sent(),
-                 peer_.link.buffer_bytes() != 0 ? peer_.transfers.last_progress() : 0);
+    const instant oldest = std::max(peer_.transfers.oldest_sent(), peer_.link.last_progress());
     if (peer_.net.ko_count > 0 && oldest != never && oldest + limit * peer_.net.ko_count <= now) {
         peer_.drop_link(connection::timeout,
                         fmt::format("the peer did not answer a write for {} s (timeout x ko-count)",

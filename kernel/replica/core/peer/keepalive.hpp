@@ -39,6 +39,7 @@ public:
     // PING without a time limit, for the read lease, which hears of the answer. Returns its number;
     // 0 if the connection broke.
     std::uint64_t ask();
+    bool is_answered(std::uint64_t ping) const { return ping <= answered_; }
 
 private:
     void check();

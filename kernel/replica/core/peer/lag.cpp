@@ -49,18 +49,43 @@ void lag_meter::send_notice() {
     }
 }
 
+bool lag_meter::gets_notices() const {
+    return there_.peer.net.protocol == options::protocol::a &&
+           there_.state.peer_role == role::primary && there_.connected() &&
+           there_.peer.handshake.peer_knows(rule_knows_lag_notice);
+}
+
+void lag_meter::ask_peer() {
+    last_ping_.link_serial = there_.peer.link.serial;
+    last_ping_.asked_at = there_.own.context.now();
+    last_ping_.ping = there_.peer.keepalive.ask();
+}
+
 void lag_meter::notice_received(const wire::lag_notice& notice) {
     volume& own = there_.own;
     received_ = notice;
+    if (last_ping_.link_serial != there_.peer.link.serial ||
+        !there_.peer.keepalive.is_answered(last_ping_.ping)) {
+        return;
+    }
     const connection now = there_.state.connection;
     if (own.has_disk(disk::up_to_date) && (now == connection::connected || is_verify(now))) {
         const std::uint64_t time = own.context.world.unix_time();
+        const std::uint64_t travelled_ms =
+            (own.context.now() - last_ping_.asked_at) / milliseconds(1);
         own.disk->checkpoint_block.complete_until =
-            time - std::min(time, notice.milliseconds / 1000 + 1);
+            time - std::min(time, (notice.milliseconds + travelled_ms) / 1000 + 1);
     }
+    ask_peer();
 }
 
 void lag_meter::settle() {
+    // Marks that no write has made are at least as old as the event that has set them.
+    const bool has_marks = there_.own.has_disk() && there_.bits().weight() != 0;
+    oldest_missed_ = has_marks ? std::min(oldest_missed_, there_.own.context.now()) : never;
+    if (last_ping_.link_serial != there_.peer.link.serial && gets_notices()) {
+        ask_peer();
+    }
     if (!next_notice_.armed() && sends_notices()) {
         next_notice_.arm(there_.own.context.now() + seconds(1));
     }

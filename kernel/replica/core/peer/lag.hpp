@@ -24,10 +24,20 @@ public:
 private:
     bool sends_notices() const;
     void send_notice();
+    bool gets_notices() const;
+    void ask_peer();
 
     peer_volume& there_;
     instant oldest_missed_ = never; // it counts while the bitmap is not empty
     wire::lag_notice received_;
+    // A notice that follows the answer to our PING was sent after that PING, however long it has
+    // travelled. The clocks of the two nodes need not agree for that.
+    struct question {
+        std::uint64_t link_serial = 0;
+        std::uint64_t ping = 0;
+        instant asked_at = 0;
+    };
+    question last_ping_;
     timer next_notice_;
 };
 

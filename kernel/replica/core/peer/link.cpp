@@ -307,11 +307,34 @@ void link::received_in_place(channel which, std::size_t count) {
     consume(which, nothing);
 }
 
+bool link::may_have_backlog() const {
+    return peer_.net.protocol == options::protocol::a &&
+           peer_.handshake.peer_knows(rule_follows_backlog);
+}
+
+instant link::last_progress() {
+    const std::uint64_t waiting = peer_.sockets.buffered_bytes();
+    const bool has_backlog = std::exchange(had_backlog_, waiting != 0) || waiting != 0;
+    const std::uint64_t passed = sent_bytes_ - waiting;
+    if (std::exchange(passed_bytes_, passed) != passed && has_backlog) {
+        passed_at_ = context_.now();
+    }
+    const bool is_asynchronous =
+        peer_.net.protocol == options::protocol::a && peer_.handshake.peer_is_lockstep();
+    return std::max(passed_at_, is_asynchronous ? peer_.transfers.last_progress() : 0);
+}
+
+// As in DRBD, sndbuf-size bounds what protocol A can lose, unless the user has chosen a buffer too.
+static std::uint64_t send_buffer_bytes(const options::net_options& net) {
+    const bool is_chosen = net.buffer_size_sectors != options::net_options{}.buffer_size_sectors;
+    return net.sndbuf_size == 0 || is_chosen ? std::uint64_t{net.buffer_size_sectors} * 512 : 0;
+}
+
 void link::follow_options() {
     const options::net_options& net = peer_.net;
     const bool is_buffered =
         up && net.protocol == options::protocol::a && peer_.handshake.peer_is_lockstep();
-    const std::uint64_t wanted = is_buffered ? std::uint64_t{net.buffer_size_sectors} * 512 : 0;
+    const std::uint64_t wanted = is_buffered ? send_buffer_bytes(net) : 0;
     if (std::exchange(buffer_bytes_, wanted) != wanted) {
         peer_.sockets.set_send_buffer(wanted);
     }

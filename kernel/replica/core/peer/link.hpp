@@ -37,6 +37,11 @@ public:
     void follow_options();
     // The host keeps up to so many bytes that count as sent, and that the socket has not taken.
     std::uint64_t buffer_bytes() const { return buffer_bytes_; }
+    // The protocol is A, and the peer can follow a backlog of writes that nobody waits for.
+    bool may_have_backlog() const;
+    // When a backlog has last moved: the peer has acknowledged an epoch under protocol A, or the
+    // host's buffer has passed bytes on since the previous call.
+    instant last_progress();
 
     // --- sending ---
     template <class X>
@@ -107,7 +112,10 @@ private:
     std::array<wire::packet_stream, 2> input_;
     std::array<bool, 2> stalled_{};
     std::uint64_t buffer_bytes_ = 0;
-    std::uint64_t sent_bytes_ = 0; // on the data connection
+    std::uint64_t sent_bytes_ = 0;   // on the data connection
+    std::uint64_t passed_bytes_ = 0; // of these, had left the host's buffer at the last look
+    bool had_backlog_ = false;
+    instant passed_at_ = 0;
     bool sends_frames_ = false;
     bool compresses_ = false;
     unsigned data_holds_ = 0;

@@ -34,6 +34,8 @@ inline constexpr std::uint64_t rule_stayed_disk = 8;       // wire::uuid_flag::s
 inline constexpr std::uint64_t rule_unbroken_sync = 4;     // replica_record::sync_is_unbroken
 inline constexpr std::uint64_t rule_survivor_counts = 1;   // handshake_input::survivor_counts
 inline constexpr std::uint64_t has_stayed = 2;             // replica_record::has_stayed
+// The node takes EARLY_ROSTER, and as a sync target it keeps writes without an answer in order.
+inline constexpr std::uint64_t rule_follows_backlog = 262144;
 inline constexpr std::uint64_t rule_knows_mesh = 16;
 inline constexpr std::uint64_t rule_is_mesh = 32;
 inline constexpr std::uint64_t rule_knows_mixed = 64;

@@ -48,6 +48,8 @@ struct sync_run {
     std::uint32_t in_flight = 0;                   // requests
     std::uint64_t in_flight_sectors = 0;
     std::uint64_t stored_sets = 0; // target: bitmap::sets() when its marks were last stored
+    // Target: the last answer may reflect the peers' writes up to this arrival.
+    std::uint64_t answered_behind = 0;
     bool stores_marks = false;
     bool use_checksums = false; // by csums-alg
     range_checksums ranges;

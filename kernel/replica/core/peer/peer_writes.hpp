@@ -45,6 +45,8 @@ public:
 
     // The sectors of all writes that the peer has sent in this connection. DAGTAG sets the count.
     std::uint64_t stream_position = 0;
+    // A write that came at that arrival or before has not ended.
+    static bool writes_until(const volume& target, std::uint64_t arrival);
 
 private:
     void received(peer_request& write);
@@ -58,7 +60,6 @@ private:
     void submit(peer_request& write);
     void done(peer_request& write, int error);
     static void wait_until(volume& target, std::uint64_t arrival, std::function<void()> then);
-    static bool writes_until(const volume& target, std::uint64_t arrival);
     bool was_promised(const peer_request& request) const;
     void drop_waiting(intrusive_list<peer_request, in_waiting>& waiting);
     static void give_up_disk(volume& target);

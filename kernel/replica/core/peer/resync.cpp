@@ -1,5 +1,7 @@
 #include "kernel/replica/core/peer/resync.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "kernel/replica/core/resource_context.hpp"
@@ -10,6 +12,19 @@ namespace {
 
 bool disks_take_part(const state::volume_state& at) {
     return at.disk >= disk::inconsistent && at.peer_disk >= disk::inconsistent;
+}
+
+// No application waits for this disk.
+bool gets_writes_asynchronously(const volume& own) {
+    return own.state.role != role::primary &&
+           std::ranges::none_of(own.at,
+                                [](const peer_volume* each) {
+                                    return each->state.peer_role == role::primary &&
+                                           each->peer.net.protocol != options::protocol::a;
+                                }) &&
+           std::ranges::any_of(own.at, [](const peer_volume* each) {
+               return each->state.peer_role == role::primary;
+           });
 }
 
 } // namespace
@@ -54,7 +69,7 @@ void resync_runner::configure_pace(peer_volume& target) {
 }
 
 bool resync_runner::gate_is_open(peer_volume& target) const {
-    if (!target.run.gate) {
+    if (!target.run.gate || gets_writes_asynchronously(target.own)) {
         return true;
     }
     const volume& own = target.own;
@@ -134,6 +149,13 @@ void resync_runner::check_finished(peer_volume& target) {
         return;
     }
     if (target.bits().weight() > target.run.failed_bits) {
+        return;
+    }
+    // A copied block can be newer than writes that still wait for their epoch. Until those are
+    // written, the disk holds a state that the Primary never had.
+    if (peer_.net.protocol == options::protocol::a &&
+        peer_writes::writes_until(target.own, target.run.answered_behind)) {
+        target.resync_timer.arm_earlier(context_.now() + milliseconds(5));
         return;
     }
     finish(target);

@@ -182,6 +182,20 @@ void resync_runner::read_done(peer_request& request, int error) {
     }
 }
 
+// The meta connection overtakes a backlog. The target's blocks may equal ours only because of
+// writes in that backlog, and the target must not end its resync before it has them.
+template <class Answer>
+static void send_behind_writes(peer_volume& target, command code, const Answer& answer) {
+    const auto send = [code, answer](peer_volume& found) {
+        found.peer.link.send(channel::meta, found.number, code, answer);
+    };
+    if (target.peer.link.may_have_backlog() && target.application_in_flight_sectors != 0) {
+        target.peer.transfers.when_acknowledged(target.in_this_run(send));
+    } else {
+        send(target);
+    }
+}
+
 void resync_runner::answer_request(peer_request& request, int error) {
     peer_volume& target = *request.target;
     if (!peer_.requests.current(request)) {
@@ -206,7 +220,9 @@ void resync_runner::answer_request(peer_request& request, int error) {
             target.clear_marks(request.sector, request.sectors());
         }
         target.run.same_checksum_bits += request.size / 4096;
-        peer_.requests.send_ack(request, command::rs_is_in_sync);
+        send_behind_writes(
+            target, command::rs_is_in_sync,
+            wire::block_ack{request.sector, request.block_id, request.size, ++target.sequence});
     } else if (request.thin && all_zero(data)) {
         peer_.link.send(channel::data, target.number, command::rs_deallocated,
                         wire::block_range{request.sector, request.size, 0});
@@ -215,7 +231,7 @@ void resync_runner::answer_request(peer_request& request, int error) {
             clear_equal(target, equal);
         }
         target.run.same_checksum_bits += count_of(equal);
-        peer_.link.send(channel::meta, target.number, command::rs_equal_blocks, equal);
+        send_behind_writes(target, command::rs_equal_blocks, equal);
     } else {
         peer_.link.send_data(target, command::rs_data_reply,
                              {request.sector, wire::block_id_resync}, data, request.buffer);

@@ -215,6 +215,7 @@ void resync_runner::left_flight(peer_volume& target, std::uint32_t size) {
     target.run.in_flight_sectors -=
         std::min<std::uint64_t>(target.run.in_flight_sectors, size / 512);
     target.pace.arrived(size / 512);
+    target.run.answered_behind = context_.arrivals;
 }
 
 void resync_runner::reply_received(peer_volume& target, const wire::data_header& head,

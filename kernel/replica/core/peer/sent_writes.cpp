@@ -26,7 +26,7 @@ std::uint32_t data_flags(const app_request& write, const peer& to) {
             flags |= data_flag::zeroes | (write.may_unmap ? data_flag::discard : 0);
         }
     }
-    if (write.at[to.id].may_set_in_sync) {
+    if (write.at[to.id].may_set_in_sync && write.at[to.id].ack == wanted_ack::write) {
         flags |= data_flag::may_set_in_sync;
     }
     if (rules.has_ack_flags()) {
@@ -109,8 +109,12 @@ void sent_writes::send(app_request& write, bool own_disk_counts) {
     half.sent_at = context_.now();
     const bool resyncing = is_running(there.state.connection);
     half.may_set_in_sync = resyncing;
+    // An acknowledged write spares the resync its blocks. Under protocol A that is not worth the
+    // wait: the write leaves both bitmaps as they are, and the resync copies what is marked.
+    const bool clears_marks = resyncing && !(own_disk_counts && peer_.link.may_have_backlog());
     // Without a good disk here it is the peer's that counts, whatever the protocol.
-    half.ack = wanted_ack_of(resyncing || (!own_disk_counts && peer_.link.rules.has_ack_flags()));
+    half.ack =
+        wanted_ack_of(clears_marks || (!own_disk_counts && peer_.link.rules.has_ack_flags()));
     ++there.counters.net_pending;
     there.counters.sent_sectors += write.sectors();
     half.awaits_barrier =

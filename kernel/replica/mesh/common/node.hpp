@@ -79,6 +79,12 @@ struct volume_state {
 
     // The replica set of which this node is a member. Its ID is 0 if there is none.
     wire::roster membership;
+    // That set came before writes that precede it: see ../native/backlog.hpp.
+    struct overtaken_writes {
+        bool precede_generation = false; // some belong to a generation before the disk's
+    };
+    std::optional<overtaken_writes> overtaken;
+    bool lacks_earlier_generation() const { return overtaken && overtaken->precede_generation; }
     bool was_in_sync = false; // with a leader, since the disk was attached
     // The generation and position of the sync source, while the disk is Inconsistent only because
     // of a reconciliation. Any change of the disk state resets it.
@@ -114,6 +120,8 @@ struct peer_volume_state {
     bool skips_sync = false;  // the next report tells the peer to skip the initial sync
     // The leader has pulled ahead of the peer, which has not reported yet that it is no member.
     bool is_behind = false;
+    // The last replica set that the peer was sent has told it that the leader does not wait for it.
+    bool knows_it_trails = false;
     // The peer has pulled ahead of this node, and no resync has begun since.
     bool is_ahead = false;
 };

@@ -31,6 +31,7 @@ void open_write_list::mark(const open_write& write, peer_volume& peer_device) {
     if (needs_mark(write, peer_device)) {
         // A report says only whether a bitmap is empty.
         schedule_of(resource_).changed_if(peer_device.bits().weight() == 0);
+        peer_device.lag.write_missed(write.arrived);
         peer_device.bits().set(write.sector, write.sectors);
     }
 }
@@ -81,8 +82,15 @@ bool open_write_list::write_arrives(peer_request& write) {
               write.sector,
               write.sectors(),
               sender.writes.stream_position,
-              own.membership.recipients};
+              // The set in which an overtaken write was sent may have had other recipients.
+              own.overtaken ? own_bit(device) | bit_of(sender) : own.membership.recipients,
+              resource_.now()};
     writes_.push_back(*added);
+    if (own.overtaken && own.position >= own.membership.position) {
+        own.overtaken.reset();
+        device.disk->store_after_peer_writes();
+        schedule_of(resource_).changed();
+    }
     // The leader's PEER_ACK also waits for a distant peer.
     if (is_full() && std::ranges::any_of(resource_.peers, [](const peer* each) {
             return each->net.protocol == options::protocol::a;
@@ -160,6 +168,7 @@ void open_write_list::clear_marks(peer_volume& peer_device) {
     peer_device.bits().clear_all();
     each_write(device, [&](const open_write& write) {
         if (write.is_marked && needs_mark(write, peer_device)) {
+            peer_device.lag.write_missed(write.arrived);
             peer_device.bits().set(write.sector, write.sectors);
         }
     });

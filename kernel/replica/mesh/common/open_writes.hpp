@@ -19,6 +19,7 @@ struct open_write : list_hook<in_stream> {
     std::uint64_t sectors = 0;
     std::uint64_t position = 0; // in the leader's write_stream
     wire::node_mask recipients = 0;
+    instant arrived = 0;
     bool is_marked = false; // the activity log has dropped it
 
     void reset() { is_marked = false; }

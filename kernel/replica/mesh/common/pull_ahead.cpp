@@ -20,11 +20,13 @@ void drop_congested_peers(volume& device) {
     for (peer_volume* each : device.at) {
         const options::on_congestion policy = each->peer.net.on_congestion;
         if (policy == options::on_congestion::block || !own_disk_is_in_sync(device) ||
-            each->state.connection != connection::connected ||
-            (led_set(device).announced().in_step & bit_of(*each)) == 0) {
+            (led_set(device).recipients() & bit_of(*each)) == 0) {
             continue;
         }
-        const std::string why = threshold_reached(*each, each->peer.net);
+        const bool is_at_rest = each->state.connection == connection::connected &&
+                                (led_set(device).in_sync() & bit_of(*each)) != 0;
+        const std::string why =
+            is_at_rest ? threshold_reached(*each, each->peer.net) : buffer_is_full(*each);
         if (why.empty() || !is_dispensable(*each)) {
             continue;
         }

@@ -241,7 +241,8 @@ static std::uint32_t flags_to_store(const volume& device, bool is_in_motion) {
     flags |= is_in_motion ? md_flag::primary_ind : 0;
     flags |= device.crashed_primary ? md_flag::crashed_primary : 0;
     flags |= device.has_disk(disk::outdated) ? md_flag::consistent : 0;
-    flags |= device.has_disk(disk::consistent) && !leaves_outdated(*device.owner)
+    flags |= device.has_disk(disk::consistent) && !leaves_outdated(*device.owner) &&
+                     !own.lacks_earlier_generation()
                  ? md_flag::was_up_to_date
                  : 0;
     return flags |
@@ -267,7 +268,9 @@ void update_records(volume& device) {
     const bool is_new_generation = local.super.uuids.current != own.lineage[0];
     if (is_new_generation) {
         local.super.uuids = {own.lineage[0], 0, {own.lineage[1], own.lineage[2]}};
-        local.store_after_peer_writes();
+        if (!own.lacks_earlier_generation()) {
+            local.store_after_peer_writes();
+        }
         local.mark_superblock();
         if (is_primary(device)) {
             device.owner->world.changed(); // the next engine needs the generation

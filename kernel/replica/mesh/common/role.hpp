@@ -46,6 +46,8 @@ struct leader_volume {
     std::array<std::uint64_t, 8> unserved_generations{};
     std::uint64_t completed_writes = 0;
     std::uint64_t flushed_writes = 0; // never more than completed_writes
+    // The writes up to this position of the stream may reach a member after its replica set.
+    std::uint64_t overtaken_through = 0;
     // A read that began before this time may complete.
     instant lease_end = 0;
     bool lacks_data = false;     // no reachable disk has all that the users have seen

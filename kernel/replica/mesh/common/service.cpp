@@ -124,6 +124,7 @@ void announce_protocol(peer& remote) {
     for (auto& [number, each] : remote.all.volumes) {
         if (leader_volume* const led = led_volume(*each)) {
             led->set.require_generation();
+            state_of(remote.of(*each)).knows_it_trails = false;
         }
     }
     remote.handshake.send_protocol(wire::command::protocol_update);

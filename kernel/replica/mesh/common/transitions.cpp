@@ -129,6 +129,11 @@ void leave_replica_set(volume& device) {
         }
     });
     state_of(device).membership = {};
+    const bool is_outdated = state_of(device).lacks_earlier_generation();
+    state_of(device).overtaken.reset();
+    if (is_outdated && device.has_disk(disk::consistent)) {
+        set_disk(device, disk::outdated);
+    }
     state_of(device).stored.invalidate();
     end_runs(device);
     self.schedule.changed();

@@ -24,6 +24,10 @@ public:
     void acknowledge();
 
     std::uint64_t position() const { return position_; }
+    // All writes up to that position have had their PEER_ACK.
+    bool has_acknowledged(std::uint64_t through) const {
+        return writes_.empty() || writes_.front()->position > through;
+    }
     // The writes of the volume that have had no PEER_ACK.
     template <class Use>
     void each_write(const volume& device, Use use) const {

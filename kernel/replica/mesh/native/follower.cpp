@@ -30,17 +30,23 @@ static bool fits(const volume& device, const wire::roster& offered) {
                                [](const peer_volume* each) { return is_ready_for_writes(*each); });
 }
 
-void join_replica_set(volume& device, const wire::roster& offered) {
+static void join(volume& device, const wire::roster& offered, bool is_early) {
     schedule_of(device).changed();
     if (!fits(device, offered)) {
         leave_replica_set(device);
         return;
     }
     volume_state& own = state_of(device);
+    if (is_early && own.position < offered.position) {
+        own.overtaken = volume_state::overtaken_writes{own.lacks_earlier_generation() ||
+                                                       own.lineage[0] != offered.lineage[0]};
+    } else if (!is_early) {
+        own.overtaken.reset();
+        own.position = offered.position;
+    }
     own.membership = offered;
     own.lineage = offered.lineage;
     own.voters = offered.voters;
-    own.position = offered.position;
     for (peer_volume* each : device.at) {
         state_of(*each).is_ahead = false;
         // If only the link to the leader fails, a consistent copy is worth more than a partial one.
@@ -52,6 +58,21 @@ void join_replica_set(volume& device, const wire::roster& offered) {
         set_disk(device, disk::up_to_date);
     }
     end_runs_beside_replica_set(device);
+}
+
+void join_replica_set(volume& device, const wire::roster& offered) {
+    join(device, offered, false);
+}
+
+// The packet is obsolete if a later ROSTER has overtaken it on the data connection.
+void early_set_received(peer_volume& sender, const wire::early_roster& offered) {
+    if (exchange_of(sender).set_received != offered.follows) {
+        return;
+    }
+    exchange_of(sender).set_received = offered.set.id;
+    if (is_our_leader(sender.peer) && state_of(sender.own).membership.id == offered.follows) {
+        join(sender.own, offered.set, true);
+    }
 }
 
 void replica_set_received(peer_volume& sender, const wire::roster& offered) {

@@ -11,6 +11,7 @@ void replica_set_received(peer_volume& sender, const wire::roster& offered);
 void join_replica_set(volume& device, const wire::roster& offered);
 // The connection to the leader ends, and with it the writes that were on their way.
 void note_stream_broken(machinery& resource);
+void early_set_received(peer_volume& sender, const wire::early_roster& offered);
 void in_sync_notice_received(peer_volume& sender, const wire::in_step_notice& notice);
 
 const char* broken_member_invariant(const volume& device);

@@ -11,6 +11,7 @@
 #include "kernel/replica/mesh/common/records.hpp"
 #include "kernel/replica/mesh/common/service.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
+#include "kernel/replica/mesh/native/backlog.hpp"
 #include "kernel/replica/mesh/native/follower.hpp"
 #include "kernel/replica/mesh/native/voter_sets.hpp"
 
@@ -238,12 +239,11 @@ void send_replica_set(volume& device, leader_volume& led) {
             exchange.was_invited ||
             (is_invited && state_of(device).stored.is_current() && !schedule_of(device).is_due());
         if (set.id != 0 && exchange.set_sent != set.id && may_send &&
-            (waiting & bit_of(each)) == 0 && can_send(resource)) {
-            exchange.set_sent = set.id;
+            (waiting & bit_of(each)) == 0 && !must_hold_back_set(each, confirmed) &&
+            can_send(resource)) {
             exchange.was_invited = is_invited;
             led.set.asked(resource.now());
-            each.peer.transfers.hurry();
-            each.peer.link.send(channel::data, device.number, wire::command::roster, set);
+            send_set(each, led);
         }
     });
 }
@@ -264,9 +264,11 @@ void drop_silent_members(volume& device, const leader_volume& led) {
         const options::net_options& net = each.peer.net;
         const bool owes_outdate = (led.outdating & bit_of(each)) != 0 &&
                                   led.set.generations_owed() == 0 && is_confirmed(device);
+        // The set may wait behind a backlog, which is not the peer's fault.
         if ((!has_answered(each) || owes_outdate) && net.ko_count != 0 &&
-            schedule_of(device).has_come(led.set.asked_at() +
-                                         deciseconds(net.timeout_ds) * net.ko_count)) {
+            schedule_of(device).has_come(
+                std::max(led.set.asked_at(), each.peer.link.last_progress()) +
+                deciseconds(net.timeout_ds) * net.ko_count)) {
             drop_link(each.peer, connection::timeout,
                       "its metadata were not stored within timeout x ko-count");
         }
@@ -334,6 +336,12 @@ void note_sole_copy(volume& device) {
 
 // The notice takes the channel of PEER_ACK, so that it clears nothing which a later one has marked.
 void native_protocol::send_in_sync_notice(volume& device) {
+    // A disk that was resynced since then has only its marks to show what the backlog holds.
+    if (leader_volume& led = *led_volume(device);
+        !node_of(device).stream.has_acknowledged(led.overtaken_through)) {
+        led.owes_in_sync_notice = true;
+        return;
+    }
     const wire::roster& set = led_set(device).announced();
     each_neighbour(device, [&](peer_volume& each, const report& received) {
         if (led_set(device).dropped() == 0 && (set.in_step & bit_of(each)) != 0 &&

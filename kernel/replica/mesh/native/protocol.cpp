@@ -13,6 +13,7 @@
 #include "kernel/replica/mesh/common/service.hpp"
 #include "kernel/replica/mesh/common/sizes.hpp"
 #include "kernel/replica/mesh/common/transitions.hpp"
+#include "kernel/replica/mesh/native/backlog.hpp"
 #include "kernel/replica/mesh/native/disconnects.hpp"
 #include "kernel/replica/mesh/native/disk_state.hpp"
 #include "kernel/replica/mesh/native/dry_run.hpp"
@@ -34,6 +35,7 @@ namespace lockstep::replica::mesh::native {
 using wire::command;
 
 void native_protocol::evaluate() {
+    give_up_backlogs(resource_);
     choose_leader(resource_);
     for (auto& [number, each] : resource_.volumes) {
         volume& device = *each;
@@ -147,6 +149,8 @@ static bool control_packet_received(const arrival& packet) {
         return packet.for_volume(report_received);
     case command::roster:
         return packet.for_volume(replica_set_received);
+    case command::early_roster:
+        return packet.for_volume(early_set_received);
     case command::resize_reply:
         return packet.for_volume(resize_answered);
     case command::forward_grant:

@@ -5,6 +5,7 @@
 //     election.hpp     which node is the leader
 //     leader.hpp       to which nodes it writes, and when it makes a generation
 //     follower.hpp     the other side of that
+//     backlog.hpp      how both go on while writes wait for a slow link
 //     disk_state.hpp   the state of a disk outside a replica set
 //     resyncs.hpp      how such a disk catches up
 #pragma once
@@ -32,6 +33,7 @@ struct peer_volume_exchange {
     std::uint64_t set_sent = 0;
     std::uint64_t set_received = 0;
     bool was_invited = false; // the peer is a member of the set that was sent
+    bool was_early = false;   // that set was an EARLY_ROSTER
 
     std::uint64_t run_id = 0; // the sync target chooses it, or the node that starts a verify
     std::uint64_t end_position = 0;

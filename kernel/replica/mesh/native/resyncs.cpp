@@ -214,7 +214,8 @@ bool gets_all_writes(const peer_volume& target) {
     if (!is_member(target.own)) {
         return report_of(target).roster == 0;
     }
-    if (report_of(target).roster != set.id || (set.in_step & own_bit(target.own)) == 0) {
+    if (report_of(target).roster != set.id || (set.in_step & own_bit(target.own)) == 0 ||
+        state_of(target.own).overtaken) {
         return false;
     }
     schedule_of(target).poll();
@@ -247,8 +248,8 @@ void drive_source(peer_volume& target) {
 
 void consider_request(peer_volume& target) {
     const volume& device = target.own;
-    const bool is_free =
-        device.has_disk(disk::up_to_date) && !device.resizing && !is_target(device);
+    const bool is_free = device.has_disk(disk::up_to_date) && !device.resizing &&
+                         !is_target(device) && !state_of(device).overtaken;
     if (is_free && replication_at(target) == connection::starting_sync_t &&
         !is_in_same_run(target) && device.disk->keeps_bitmap(target.peer.id)) {
         exchange_of(target).run_id = report_of(target).to_you.run;
