@@ -23,7 +23,7 @@ CLONE_NEWNET = 0x40000000
 
 
 @contextlib.contextmanager
-def long_link(bench, round_trip_ms):
+def long_link(bench, round_trip_ms, mbit_per_second=MBIT_PER_SECOND):
     """The paths of two network namespaces. The near one has the first two addresses, and the far one has the third."""
     with contextlib.ExitStack() as cleanup:
         sites = [f"{bench.directory}/{name}-{round_trip_ms}" for name in ("near", "far")]
@@ -32,7 +32,7 @@ def long_link(bench, round_trip_ms):
             run("unshare", f"--net={site}", "ip", "link", "set", "lo", "up")
             cleanup.callback(run, "umount", site)
         line = cleanup.enter_context(subprocess.Popen(
-            [built(bench, "bench/delay_line"), *sites, str(round_trip_ms // 2), str(MBIT_PER_SECOND)], stdout=subprocess.PIPE))
+            [built(bench, "bench/delay_line"), *sites, str(round_trip_ms // 2), str(mbit_per_second)], stdout=subprocess.PIPE))
         cleanup.callback(line.terminate)
         if not line.stdout.readline():
             sys.exit("the delay line has not started")

@@ -44,14 +44,17 @@ class DefaultEngine(Engine):
         self.setup("new-minor", "r0", "0", "0")
         if not self.is_mesh():
             self.setup("attach", "0", self.image, self.image, "internal")
-            self.setup("connect", "r0", *self.addresses)
+            self.join(1 - self.node_id)
             return
         for peer in peers:
             self.setup("new-peer", "r0", peer, f"--_name=n{peer}", *self.net_options(peer))
             self.setup("new-path", "r0", peer, self.address_of(self.node_id), self.address_of(peer))
         self.setup("attach", "0", self.image, self.image, "internal")
         for peer in peers:
-            self.setup("connect", "r0", peer)
+            self.join(peer)
+
+    def join(self, peer):
+        self.setup("connect", "r0", *([peer] if self.is_mesh() else self.addresses))
 
     def all_disks_are(self, state):
         return self.setup("status", "r0").count(f"disk:{state}") == self.count
