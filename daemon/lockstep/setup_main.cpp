@@ -29,6 +29,7 @@
 #include "daemon/lockstep/setup_command.hpp"
 #include "daemon/lockstep/this_pacemaker.hpp"
 #include "daemon/lockstep/this_setup.hpp"
+#include "daemon/process/printable.hpp"
 #include "daemon/setup/certificates.hpp"
 #include "daemon/setup/interview.hpp"
 #include "kernel/base/text_file.hpp"
@@ -39,7 +40,7 @@ namespace {
 using namespace lockstep;
 
 int complain(const error& why) {
-    fmt::print(stderr, "lockstep: {}\n", why.text());
+    fmt::print(stderr, "lockstep: {}\n", daemon::printable(why.text()));
     return 1;
 }
 
@@ -189,7 +190,8 @@ int run_doctor(const doctor_options& how) {
     if (!how.as_json) {
         print_cluster_health();
     }
-    fmt::print("{}", how.as_json ? doctor::json_of(all, found) : doctor::text_of(all, found));
+    fmt::print("{}", how.as_json ? doctor::json_of(all, found)
+                                 : daemon::printable(doctor::text_of(all, found)));
     return doctor::exit_code_of(found);
 }
 

@@ -61,6 +61,10 @@ result<recipe>
 read_recipe(const std::string& bytes, const std::string& file, values known,
             const std::function<result<>(const std::vector<std::string>&)>& check_packages) {
     const auto text = plain_text(bytes, file);
+    // In a recipe, the check of a whole lockstep.conf finds only comments that hide a line.
+    if (const auto hidden = lint::find_mistakes(bytes, file, {}); !hidden.empty()) {
+        return tl::unexpected(hidden.front().what);
+    }
     const auto needed =
         text.and_then([&file](const std::string& it) { return parse_requirements(it, file); });
     if (!needed) {

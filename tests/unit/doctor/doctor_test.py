@@ -291,6 +291,11 @@ def what_pacemaker_gives_a_notify_is_enough(case):
     assert "0 errors, 0 warnings" in said, said
 
 
+def an_escape_character_is_not_printed(case):
+    said = case.fresh().change("lockstep", "^", "common { promotion \x1b[2J; }").examine().stdout
+    assert "not '?[2J'" in said, said
+
+
 def people_read_it_with_the_way_out(case):
     done = case.fresh().change("pacemaker", 'name="notify" value="true"',
                                'name="notify" value="false"').examine()

@@ -86,6 +86,7 @@ void a_slip_is_refused_with_its_line(void**) {
     is_not_read("file /x 'A = 1';", "single quotes");
     is_not_read("file /x A = 1;", "double quotes");
     is_not_read(R"(file /x "A="1"";)", "double quotes");
+    is_not_read("# a\rlink /a;", "f:1: a carriage return");
     is_not_read("file /x a { mode 8; }", "write: mode 0640;");
     is_not_read("services { mount /a /b c;\nocf heartbeat:Dummy { stat a; } }",
                 "f:2: the agent heartbeat:Dummy has no parameter 'stat'");
