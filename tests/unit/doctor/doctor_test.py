@@ -148,7 +148,6 @@ WRONG = [
     ("lockstep", "^", "resource r0 { exclude Alpha; }", "error", "lockstep:1", "does not list"),
     ("lockstep", "^", "resource r0 { prefer alpha\nexclude beta; }", "warning", "missing ;"),
     ("lockstep", "^", 'handlers { notify command "curl -u me:hunter2 x"; }', "warning", "chmod 600"),
-    ("lockstep", "^", "password=hunter2;", "error", "'password=***'"),
     ("lockstep", "^", "promotion self;", "error", "lockstep:1"),
 ]
 
@@ -291,7 +290,9 @@ def what_pacemaker_gives_a_notify_is_enough(case):
     assert "0 errors, 0 warnings" in said, said
 
 
-def an_escape_character_is_not_printed(case):
+def an_error_prints_no_password_and_no_escape_character(case):
+    said = case.fresh().change("lockstep", "^", "password=hunter2;").examine().stdout
+    assert "'password=***' means nothing" in said and "hunter2" not in said, said
     said = case.fresh().change("lockstep", "^", "common { promotion \x1b[2J; }").examine().stdout
     assert "not '?[2J'" in said, said
 
