@@ -50,6 +50,9 @@ volume_snapshot to_snapshot(const replica::volume_status& from) {
     made.state = from.state;
     made.is_detaching = from.is_detaching;
     made.has_quorum = from.has_quorum;
+    made.needed_voters = from.needed_voters;
+    made.absent_voters = from.absent_voters;
+    made.excused_voters = from.excused_voters;
     made.rollback_id = from.rollback_id;
     made.complete_until = from.complete_until;
     made.may_lack_writes = from.may_lack_writes;

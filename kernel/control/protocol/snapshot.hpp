@@ -43,6 +43,10 @@ struct volume_snapshot {
     bool attached = false;
     bool is_detaching = false; // Failed by a command, not by an error
     bool has_quorum = true;
+    // The quorum of a mesh, with a bit for each node id. All are 0 before release 0.4.0.
+    std::uint32_t needed_voters = 0;  // the loss of any one of these peers would end the quorum
+    std::uint32_t absent_voters = 0;  // also hosts that were removed, but not forgotten
+    std::uint32_t excused_voters = 0; // those of the absent that have left as Outdated
     bool may_lack_writes = false; // its data come from an asynchronous copy that lost its Primary
     bool client = false;          // without a disk by intention: detach --diskless
     // Whether the device is open. Who has /dev/drbdN open is not known while it is published.

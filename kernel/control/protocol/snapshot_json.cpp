@@ -35,6 +35,9 @@ constexpr auto progress_table = std::make_tuple(
 constexpr auto volume_table = std::make_tuple(
     named{"volume", &volume_snapshot::volume}, named{"minor", &volume_snapshot::minor},
     named{"quorum", &volume_snapshot::has_quorum}, named{"attached", &volume_snapshot::attached},
+    named{"needed-voters", &volume_snapshot::needed_voters},
+    named{"absent-voters", &volume_snapshot::absent_voters},
+    named{"excused-voters", &volume_snapshot::excused_voters},
     named{"client", &volume_snapshot::client}, named{"open", &volume_snapshot::open},
     named{"open-is-known", &volume_snapshot::open_is_known},
     named{"front-end", &volume_snapshot::front_end},

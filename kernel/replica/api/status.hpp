@@ -63,6 +63,10 @@ struct volume_status {
     bool attached = false;
     bool is_detaching = false; // Failed by a command, not by an error
     bool has_quorum = true;
+    // See control::volume_snapshot.
+    std::uint32_t needed_voters = 0;
+    std::uint32_t absent_voters = 0;
+    std::uint32_t excused_voters = 0;
     // Its data come from an asynchronous copy that lost its Primary, or from a restored disk.
     bool may_lack_writes = false;
     bool lacks_data = false;   // a Primary of a mesh reaches none that its users could go on with

@@ -2,6 +2,7 @@
 #include "kernel/base/marker.hpp"
 #include "kernel/replica/machinery/waiting_reasons.hpp"
 #include "kernel/replica/mesh/common/primary_path.hpp"
+#include "kernel/replica/mesh/common/quorum.hpp"
 #include "kernel/replica/mesh/plane.hpp"
 
 namespace lockstep::replica::mesh {
@@ -107,6 +108,11 @@ static void describe(const volume& device, volume_status& shown) {
     shown.may_lack_writes = device.has_disk(disk::consistent) && !is_primary(device) &&
                             !is_member(device) && state::is_trailing(state_of(device).position);
     shown.has_quorum = state_of(device).has_quorum && !lacks_quorum(device);
+    const quorum_forecast forecast = forecast_quorum(device);
+    shown.needed_voters = static_cast<std::uint32_t>(forecast.needed);
+    shown.absent_voters = static_cast<std::uint32_t>(forecast.absent);
+    shown.excused_voters =
+        static_cast<std::uint32_t>(forecast.absent & state_of(device).left_outdated);
     if (const std::string_view why = most_urgent_reason(device); !why.empty()) {
         shown.waiting_for = why;
     }

@@ -29,10 +29,14 @@ configured_nodes configured_for(const volume& device) {
 }
 
 // An empty set, or one whose disks were all removed, stands for all configured nodes.
+static node_mask voters_among(const configured_nodes& configured, node_mask set) {
+    return (set & configured.disks) != 0 ? set & configured.all() : configured.all();
+}
+
 static state::votes count_among(const volume& device, node_mask set, node_mask present,
                                 node_mask up_to_date) {
     const configured_nodes configured = configured_for(device);
-    set = (set & configured.disks) != 0 ? set : configured.all();
+    set = voters_among(configured, set);
     const node_mask clients = configured.tie_breakers & set;
     node_mask voters = configured.disks & set;
     const node_mask outdated = voters & state_of(device).left_outdated;
@@ -111,6 +115,27 @@ static std::pair<node_mask, node_mask> reachable_nodes(const volume& device) {
         }
     });
     return {present, up_to_date};
+}
+
+quorum_forecast forecast_quorum(const volume& device) {
+    if (device.owner->resource_options.quorum == options::node_count::off) {
+        return {};
+    }
+    const auto [present, up_to_date] = reachable_nodes(device);
+    const wire::voter_sets sets = protocol_of(device).voters_in_force(device);
+    const configured_nodes configured = configured_for(device);
+    quorum_forecast made;
+    made.absent =
+        (voters_among(configured, sets.current) | voters_among(configured, sets.next)) & ~present;
+    for (const peer_volume* each : device.at) {
+        const node_mask lost = bit_of(*each) & present;
+        if (lost != 0 &&
+            !(is_quorum(device, count_votes(device, present & ~lost, up_to_date & ~lost)) &&
+              is_redundant(device, present & ~lost, up_to_date & ~lost))) {
+            made.needed |= lost;
+        }
+    }
+    return made;
 }
 
 bool may_have_caught_up(const volume& device) {

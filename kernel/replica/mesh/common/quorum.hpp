@@ -26,6 +26,13 @@ bool is_redundant(const volume& device, node_mask present, node_mask up_to_date)
 // The leader keeps its quorum and its minimum redundancy if it also drops this member.
 bool is_dispensable(const peer_volume& peer_device);
 
+// What judge_quorum() would find after the loss of one more peer. It changes nothing.
+struct quorum_forecast {
+    node_mask needed = 0; // without any one of these peers this node would have no quorum
+    node_mask absent = 0; // their votes count, and are missing
+};
+quorum_forecast forecast_quorum(const volume& device);
+
 // Updates volume_state::has_quorum by the connected nodes. A leader that meets newer data and
 // cannot outvote them is superseded.
 void judge_quorum(volume& device);
