@@ -58,6 +58,19 @@ bool is_dispensable(const snapshot& state) {
                                 [&](const auto& each) { return has_good_peer(state, each); }));
 }
 
+// A slow `drbdadm up` leaves a volume without a disk for long, and only an error tells it apart.
+fault fault_of_detached(const std::string& resource, const volume_snapshot& volume) {
+    if (volume.state.disk == state::disk::attaching) {
+        return {"disk", resource,
+                fmt::format("the disk of volume {} is being attached", volume.volume),
+                "If that lasts, check the disk and dmesg there"};
+    }
+    return {"disk", resource, fmt::format("the disk of volume {} is detached", volume.volume),
+            volume.disk_errors != 0
+                ? "Repair or replace it, then run drbdadm attach there"
+                : "Unless drbdadm up or attach is still running there, run drbdadm attach"};
+}
+
 void report_link_security(const snapshot& state, diagnosis& found) {
     for (const connection_snapshot& each : state.connections) {
         if (std::string text = each.security_warning; !text.empty()) {
@@ -298,11 +311,11 @@ void engine_supervisor::examine_disk(const snapshot& state, const volume_snapsho
     } else if (is_detached && (was_detached || disk.has_hung)) {
         examine_detached(disk, volume, now);
         found.faults.push_back(
-            {"disk", resource_,
-             disk.has_hung ? fmt::format("the disk {} hung, and is detached until it answers",
-                                         disk.attached->backing_device)
-                           : fmt::format("the disk of volume {} is detached", volume.volume),
-             disk.has_hung ? check_disk : "Repair or replace it, then run drbdadm attach there"});
+            disk.has_hung ? fault{"disk", resource_,
+                                  fmt::format("the disk {} hung, and is detached until it answers",
+                                              disk.attached->backing_device),
+                                  check_disk}
+                          : fault_of_detached(resource_, volume));
     } else if (volume.state.disk >= state::disk::inconsistent) {
         disk.attached = volume;
         disk.has_hung = false;

@@ -49,6 +49,19 @@ void a_silent_engine_is_killed_only_if_lockstepd_manages_it(void**) {
     assert_int_equal(it.count(action::kill_engine, 1), 0);
 }
 
+void only_a_disk_with_errors_is_to_be_replaced(void**) {
+    watched it;
+    const auto remedy = [&it](state::disk now) {
+        it.volume().state.disk = now;
+        it.supervisor.examine(it.sample, it.context, it.now);
+        return it.supervisor.examine(it.sample, it.context, it.now).faults.at(0).remedy;
+    };
+    assert_true(remedy(state::disk::diskless).starts_with("Unless drbdadm up or attach is still"));
+    assert_true(remedy(state::disk::attaching).starts_with("If that lasts"));
+    it.volume().disk_errors = 1;
+    assert_true(remedy(state::disk::diskless).starts_with("Repair or replace it"));
+}
+
 void a_replaced_engine_is_named_for_a_minute(void**) {
     watched it;
     engine_supervisor fresh{"r0"};
@@ -187,6 +200,7 @@ void a_brief_fault_of_keeper_or_handler_is_listed_for_a_minute(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_silent_engine_is_killed_only_if_lockstepd_manages_it),
+        cmocka_unit_test(only_a_disk_with_errors_is_to_be_replaced),
         cmocka_unit_test(a_replaced_engine_is_named_for_a_minute),
         cmocka_unit_test(a_disk_that_does_not_exist_is_named_and_not_attached),
         cmocka_unit_test(a_dead_engine_is_restarted_after_its_services_have_stopped),
