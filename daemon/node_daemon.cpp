@@ -329,6 +329,7 @@ void node_daemon::pass_on_changes() {
     for (const supervision::failover& each : notes_.time_failovers(supervisor_)) {
         notifier_.failed_over(each);
     }
+    notes_.keep_doubts();
     notifier_.verdicts_may_differ();
     wishes_.look();
     requests_.look();

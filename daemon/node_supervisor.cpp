@@ -1,11 +1,14 @@
 #include "daemon/node_supervisor.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "daemon/log.hpp"
+#include "daemon/probes/io_uring_probe.hpp"
 #include "daemon/promoter/address_guard.hpp"
 
 namespace lockstep::daemon {
@@ -145,6 +148,7 @@ void node_supervisor::received(node_id from, const node_health& what) {
         watches_.peer_reported(health_[from], what);
         health_[from] = what;
         remember_faults();
+        follow_pacemaker_devices();
     }
     node().ports.changed();
 }
@@ -277,6 +281,14 @@ void node_supervisor::examine_node() {
              "writes to " + use_.state_directory + " take seconds, which delays a failover",
              "Check that disk and its load", supervision::severity::degraded});
     }
+    // The in-kernel DRBD needs no io_uring, and gives no sample.
+    if (std::ranges::any_of(watches_.all(), [](const auto& each) {
+            return each.second.sample().state || each.second.sample().has_died;
+        })) {
+        if (auto warning = probes::io_uring_warning()) {
+            node_faults_.push_back(*std::move(warning));
+        }
+    }
     if (probes::is_full("/run")) {
         node_faults_.push_back({"system-disk", "", "/run is full, so services may fail to start",
                                 "Check df /run and df -i /run there"});
@@ -331,24 +343,59 @@ std::string node_supervisor::question_for_pacemaker() const {
         if (!corosync::would_be_quorate(use_.cluster, others, reaches_device_)) {
             lines += "quorum " + use_.cluster.name_of(each) + "\n";
         }
+        const supervision::fencing_outlook fencing = fencing_of(each);
+        lines += fmt::format("devices {} {}\n", use_.cluster.name_of(each),
+                             fmt::join(fencing.pacemaker_devices, " "));
+        if (!fencing.is_complete || !use_.fencer().facts().pacemaker_runs) {
+            lines += "unknown " + use_.cluster.name_of(each) + "\n";
+        }
     }
     return lines;
 }
 
-// The fencer looks for Pacemaker's devices only seldom by itself.
 void node_supervisor::forecasts_changed() {
-    for (const auto& [name, resource] : use_.resources.all()) {
-        if (resource->is_pacemakers()) {
-            const status::pacemaker_forecast any = pacemaker_.forecast_of(name);
-            if (any.unknown.empty() &&
-                std::exchange(fenceable_by_pacemaker_, any.fenceable) != any.fenceable) {
-                use_.fencer().look_for_pacemaker_devices();
-            }
-            break;
+    publish();
+    follow_pacemaker_devices();
+    node().ports.changed();
+}
+
+// The fencer looks for Pacemaker's devices only seldom by itself, because that may cost a login to
+// each. A node without a replica has no forecast, and learns of a change from the others.
+void node_supervisor::follow_pacemaker_devices() {
+    std::set<std::uint32_t> digests;
+    for (const auto& [id, health] : health_) {
+        const auto any = std::ranges::find_if(health.takeovers, [](const auto& each) {
+            return each.second.pacemaker && each.second.pacemaker->unknown.empty();
+        });
+        if (any != health.takeovers.end() && node().arbiter.book().members().contains(id)) {
+            digests.insert(any->second.pacemaker->fencing_digest);
         }
     }
-    publish();
-    node().ports.changed();
+    if (!digests.empty() &&
+        !std::ranges::includes(std::exchange(fencing_digests_, digests), digests)) {
+        use_.fencer().look_for_pacemaker_devices();
+    }
+}
+
+supervision::fencing_outlook node_supervisor::fencing_of(node_id target) const {
+    node_set survivors = node().arbiter.book().members();
+    survivors.erase(target);
+    return supervision::fencing_outlook_of(use_.cluster.name_of(target), survivors, health_);
+}
+
+status::quorum_outlook node_supervisor::quorum_of(const local_resource& resource) const {
+    const auto* const watch = resource.is_mesh() ? watches_.find(resource.name()) : nullptr;
+    if (watch == nullptr || !watch->sample().state) {
+        return {};
+    }
+    std::map<std::uint32_t, std::string> names;
+    for (const arbiter::mesh_host& each : resource.terms().arbitration.mesh) {
+        if (each.node != 0) {
+            names[static_cast<std::uint32_t>(std::countr_zero(each.bit))] =
+                use_.cluster.name_of(each.node);
+        }
+    }
+    return status::quorum_outlook_of(*watch->sample().state, names);
 }
 
 std::string node_supervisor::front_end_of(const std::string& resource) const {
@@ -443,6 +490,9 @@ node_health node_supervisor::own_health() const {
             const auto percent = seen ? resync_percent(*seen) : std::nullopt) {
             own.resyncs[name] = *percent;
         }
+        if (watch.sample().state && !watch.distant_copies().empty()) {
+            own.distant_copies[name] = watch.distant_copies();
+        }
     }
     for (const auto& [name, resource] : use_.resources.all()) {
         add_placement_warnings(*resource, node().plan, own.faults);
@@ -466,6 +516,19 @@ node_health node_supervisor::own_health() const {
         }
         if (has_only_leased_addresses(*resource)) {
             own.leased_addresses.insert(name);
+        }
+        if (auto quorum = quorum_of(*resource); quorum != status::quorum_outlook{}) {
+            own.quorums[name] = std::move(quorum);
+        }
+        if (!resource->doubt().empty()) {
+            own.doubts.insert(name);
+        }
+    }
+    // There is no fencer yet while this object is constructed.
+    for (const fencing::node_facts& each :
+         ticks_ != 0 ? use_.fencer().facts().nodes : std::vector<fencing::node_facts>{}) {
+        if (each.node != node().self) {
+            own.fencing[each.name] = {each.pacemaker_devices, each.has_working_method};
         }
     }
     return own;

@@ -24,6 +24,7 @@
 #include "daemon/probes/watchdog.hpp"
 #include "daemon/resources/local_resources.hpp"
 #include "daemon/supervision/cluster_faults.hpp"
+#include "daemon/supervision/fencing_outlook.hpp"
 #include "daemon/supervision/recent_faults.hpp"
 #include "daemon/supervision/responsive_group.hpp"
 
@@ -69,6 +70,9 @@ public:
     // This node's if it has a replica, or else that of any member. Null: no member has reported
     // one.
     const supervision::takeover_outlook* outlook_of(const std::string& resource) const;
+    // As this node's engine was last seen.
+    status::quorum_outlook quorum_of(const local_resource& resource) const;
+    supervision::fencing_outlook fencing_of(node_id target) const;
     const std::optional<probes::watchdog_facts>& watchdog() const { return watchdog_.facts(); }
 
 private:
@@ -95,6 +99,7 @@ private:
     void examine_node();
     std::string question_for_pacemaker() const;
     void forecasts_changed();
+    void follow_pacemaker_devices();
     std::string front_end_of(const std::string& resource) const;
     void feed_watchdog();
     void fence_stuck_nodes();
@@ -110,7 +115,7 @@ private:
                                         report_health();
                                         node().ports.changed();
                                     }};
-    std::set<std::string> fenceable_by_pacemaker_;
+    std::set<std::uint32_t> fencing_digests_; // of the forecasts of all members
     probes::resource_watches watches_{loop_, use_.resources, use_.drbdadm, pacemaker_};
     std::map<node_id, other_node> others_;
     probes::directory_probe directory_;

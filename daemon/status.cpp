@@ -6,6 +6,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/status/forecast_json.hpp"
+#include "agent/status/mesh_json.hpp"
 #include "daemon/log.hpp"
 
 namespace lockstep::daemon {
@@ -61,6 +62,28 @@ std::string unexamined_on(const status_sources& from, node_id node, const std::s
     return found != health->second.unexamined.end() ? found->second : "";
 }
 
+void add_health(const supervision::node_health& health, const std::string& resource, json& into) {
+    if (const auto found = health.quorums.find(resource); found != health.quorums.end()) {
+        into["quorum"] = found->second;
+    }
+    if (health.doubts.contains(resource)) {
+        into["in-doubt"] = true;
+    }
+}
+
+// Only the Primary knows the lag.
+void add_distant_copies(const status_sources& from, const std::string& resource,
+                        const placement::reports::of_nodes& reports, json& into) {
+    for (const auto& [node, reported] : reports) {
+        const auto health = from.supervisor.health().find(node);
+        if (health != from.supervisor.health().end() &&
+            health->second.distant_copies.contains(resource) &&
+            (reported.primary || !into.contains("distant-copies"))) {
+            into["distant-copies"] = health->second.distant_copies.at(resource);
+        }
+    }
+}
+
 // As each node's daemon has said.
 json nodes_of(const status_sources& from, const std::string& resource,
               const placement::reports::of_nodes& reports) {
@@ -84,6 +107,9 @@ json nodes_of(const status_sources& from, const std::string& resource,
             !reported.up_to_date && health != from.supervisor.health().end() &&
             health->second.resyncs.contains(resource)) {
             all.back()["resync-percent"] = health->second.resyncs.at(resource);
+        }
+        if (from.supervisor.health().contains(node)) {
+            add_health(from.supervisor.health().at(node), resource, all.back());
         }
     }
     return all;
@@ -157,6 +183,7 @@ json resource_of(const status_sources& from, const std::string& name) {
     entry["maintenance"] =
         from.supervisor.health().at(from.cluster.self).maintenance.contains(name);
     add_outlook(from, name, entry);
+    add_distant_copies(from, name, known.reports, entry);
     const auto found = from.resources.all().find(name);
     if (found == from.resources.all().end()) {
         return entry;
@@ -199,6 +226,14 @@ void add_relations(const status_sources& from, json& resources) {
             entry["group"] = group;
         }
         const auto index = plan.input().index_of(name);
+        if (index) {
+            const arbiter::placement_rules& rules = plan.input().resources[*index].rules;
+            for (const auto* const list : {&rules.with, &rules.after}) {
+                for (const std::string& each : *list) {
+                    entry["needs"].push_back(each);
+                }
+            }
+        }
         const auto primary = index ? plan.input().online_primary(*index) : std::nullopt;
         if (!primary || !plan.input().resources[*index].is_placed()) {
             continue;
@@ -229,6 +264,9 @@ json cluster_nodes(const status_sources& from, const arbiter::cluster_record& re
                              : book.would_decide_without(node, true) ? "if-fenced"
                                                                      : "no"},
              {"here", book.members().contains(node)}});
+        if (const auto fencing = from.supervisor.fencing_of(node); fencing.is_complete) {
+            all.back()["fenceable"] = fencing.has_means;
+        }
     }
     return all;
 }
@@ -354,6 +392,9 @@ std::string status_text(const status_sources& from) {
                  {"view", book.view()},
                  {"votes", book.state().votes},
                  {"standby", from.resources.is_leaving()}};
+    if (from.resources.node().leaving == departure::leaves) {
+        text["leaves"] = true;
+    }
     if (from.membership) {
         text["corosync"] = {{"quorate", from.membership->quorate},
                             {"nodes", from.membership->nodes}};

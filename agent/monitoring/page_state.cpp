@@ -1,5 +1,6 @@
 #include "agent/monitoring/page_state.hpp"
 
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include "agent/drbdmon/peers.hpp"
@@ -91,6 +92,10 @@ json cluster_for_page(const status::cluster_status& cluster,
                                     {"group", each.group},
                                     {"sentence", judged.sentence},
                                     {"replicas", replicas}});
+        for (const status::distant_copy& copy : each.distant_copies) {
+            all["resources"].back()["distantCopies"].push_back(
+                fmt::format("Distant copy: {} {}", copy.host, copy.state_text()));
+        }
     }
     return all;
 }

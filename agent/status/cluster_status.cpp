@@ -7,6 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/status/forecast_json.hpp"
+#include "agent/status/mesh_json.hpp"
 #include "kernel/base/local_time.hpp"
 
 namespace lockstep::status {
@@ -23,6 +24,7 @@ bool works(const std::string& method, const cluster_status& cluster) {
     });
 }
 
+// This node's own view, for as long as another one runs a lockstepd before release 0.4.0.
 bool can_be_fenced(const std::string& node, const json& fencing, const cluster_status& cluster) {
     for (const json& each : fencing.at("nodes")) {
         if (each.at("name").get<std::string>() == node) {
@@ -94,6 +96,8 @@ cluster_status::resource resource_of(const json& from, const node_names& names) 
         resource.pacemaker = from.at("pacemaker").get<pacemaker_forecast>();
     }
     take_local_parts(from, resource);
+    resource.distant_copies = from.value("distant-copies", std::vector<distant_copy>{});
+    resource.needs = from.value("needs", std::vector<std::string>{});
     resource.group = from.value("group", "");
     resource.successor = from.value("successor", "");
     resource.takeover_obstacle = from.value("takeover-obstacle", "");
@@ -117,6 +121,8 @@ cluster_status::resource resource_of(const json& from, const node_names& names) 
              is("connected"), is("able"), each.value("trouble", ""), each.value("services", "none"),
              each.value("checked", false), is("running"), is("up-to-date")});
         resource.replicas.back().unexamined = each.value("unexamined", "");
+        resource.replicas.back().quorum = each.value("quorum", quorum_outlook{});
+        resource.replicas.back().is_in_doubt = each.value("in-doubt", false);
         if (each.contains("resync-percent")) {
             resource.replicas.back().resync_percent = static_cast<unsigned>(
                 std::clamp(each.at("resync-percent").get<double>(), 0.0, 100.0));
@@ -142,6 +148,7 @@ cluster_status cluster_of(const json& from) {
     from.at("name").get_to(status.self);
     from.at("majority").get_to(status.majority);
     from.at("standby").get_to(status.standby);
+    status.leaves = from.value("leaves", false);
     from.at("view").get_to(status.view);
     status.members = from.at("members").size();
     for (const json& each : from.at("fencing").at("devices")) {
@@ -169,8 +176,9 @@ cluster_status cluster_of(const json& from) {
             const auto name = each.at("name").get<std::string>();
             status.voters.push_back(
                 {name, each.at("votes").get<std::uint32_t>(), each.at("here").get<bool>(),
-                 can_be_fenced(name, from.at("fencing"), status), each.value("standby", false),
-                 dispensable_of(each.value("dispensable", ""))});
+                 each.value("fenceable", can_be_fenced(name, from.at("fencing"), status)),
+                 each.value("standby", false), dispensable_of(each.value("dispensable", "")),
+                 each.contains("fenceable")});
             names[each.value("id", 0U)] = name;
         }
     }

@@ -8,8 +8,10 @@
 #include <string_view>
 #include <vector>
 
+#include "agent/status/distant_copy.hpp"
 #include "agent/status/health.hpp"
 #include "agent/status/pacemaker_forecast.hpp"
+#include "agent/status/quorum_outlook.hpp"
 #include "kernel/base/error.hpp"
 
 namespace lockstep::status {
@@ -25,6 +27,7 @@ struct cluster_status {
         bool can_be_fenced = false;
         bool standby = false;
         dispensable is_dispensable = dispensable::unknown;
+        bool is_fencing_confirmed = false; // can_be_fenced is the answer of the other nodes
     };
     struct fencing_device {
         std::string name;
@@ -44,6 +47,8 @@ struct cluster_status {
         bool is_up_to_date = false;
         std::optional<unsigned> resync_percent{};
         std::string unexamined{}; // of a Primary: why it cannot say yet what its service does
+        quorum_outlook quorum{};
+        bool is_in_doubt = false; // its trouble is a failure of the services, which a start ends
     };
     struct record {
         std::string primary; // empty: none
@@ -68,6 +73,8 @@ struct cluster_status {
         bool was_recorded = false; // also without a majority
         std::optional<record> last_record{};
         std::optional<pacemaker_forecast> pacemaker{};
+        std::vector<distant_copy> distant_copies{};
+        std::vector<std::string> needs{}; // the resources that it is `with` or `after`
         // These three are given only where relations or the spread take part in the placement.
         std::string group{};             // the first resource of its group
         std::string successor{};         // where it would run after the loss of the Primary
@@ -102,6 +109,7 @@ struct cluster_status {
     std::vector<std::string> history{}; // a line for each failover, the oldest first
     std::vector<fault> warnings{};      // slow parts, and faults that have just ended
     std::string watchdog{};             // a sentence about it; empty: none is armed
+    bool leaves = false;                // this node has been told to leave its peers
     std::string quorum_device{};        // why the vote of the configured one does not count
 
     const resource* find(std::string_view name) const;

@@ -1,4 +1,5 @@
 #include "agent/status/health.hpp"
+#include "agent/status/quorum_outlook.hpp"
 #include "kernel/control/protocol/promotion.hpp"
 #include "kernel/control/protocol/state_words.hpp"
 
@@ -37,6 +38,10 @@ bool is_primary(const snapshot& of) {
 
 bool lacks_disk(const volume_snapshot& of) {
     return of.state.disk <= disk::failed && !of.client;
+}
+
+bool is_attaching(const volume_snapshot& of) {
+    return of.state.disk == disk::attaching;
 }
 
 bool is_behind(const volume_snapshot& of) {
@@ -217,8 +222,11 @@ std::optional<health> stopped_mesh(const snapshot& of) {
                                   who)};
     }
     if (any_volume(of, [](const volume_snapshot& each) { return !each.has_quorum; })) {
-        return health{urgency::at_once, "No quorum: this node serves no I/O until more nodes with "
-                                        "attached disks are connected."};
+        const std::string votes = missing_votes_text(status::quorum_outlook_of(of), of.resource);
+        return health{urgency::at_once,
+                      fmt::format("No quorum: this node serves no I/O until more nodes with "
+                                  "attached disks are connected.{}{}",
+                                  votes.empty() ? "" : " ", votes)};
     }
     if (of.suspended()) {
         return frozen(of);
@@ -254,6 +262,10 @@ std::string differing_peers(const snapshot& of) {
 health of_mesh(const snapshot& of) {
     if (const auto stopped = stopped_mesh(of)) {
         return *stopped;
+    }
+    if (const auto quorum = status::quorum_outlook_of(of); !quorum.removed.empty()) {
+        return {urgency::soon, "The loss of one more node would end the quorum. " +
+                                   missing_votes_text(quorum, of.resource)};
     }
     const std::string away =
         peers_where(of, [](const connection_snapshot&, const peer_device_snapshot& each) {
@@ -319,6 +331,10 @@ static health health_of_data(const snapshot& of) {
             urgency::at_once,
             fmt::format("Reads of {} fail on this node. See dmesg, and repair or replace the disk.",
                         names_of(of, is_unreadable))};
+    }
+    if (any_volume(of, is_attaching)) {
+        return {urgency::soon,
+                fmt::format("This node is attaching {}.", names_of(of, is_attaching))};
     }
     if (of.is_mesh) {
         return of_mesh(of);

@@ -1,6 +1,7 @@
 #include "agent/status/verdict.hpp"
 
 #include <algorithm>
+#include <set>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -48,6 +49,9 @@ public:
     verdict survival() const;
 
 private:
+    verdict own_survival() const;
+    std::optional<verdict> against_needs() const;
+    std::optional<verdict> against_quorum() const;
     std::string called(const std::string& node) const {
         return node == cluster_.self ? "this node" : node;
     }
@@ -137,6 +141,24 @@ std::optional<verdict> judge::against_record() const {
     return std::nullopt;
 }
 
+// An heir must keep its quorum without the Primary, and the Primary without any other host.
+std::optional<verdict> judge::against_quorum() const {
+    const auto objection = [this](const std::string& lost, const replica& survivor) {
+        return not_safe(joined(fmt::format("if {} died now, the engine on {} would have no quorum.",
+                                           called(lost), called(survivor.node)),
+                               missing_votes_text(survivor.quorum, resource_.name)));
+    };
+    for (const replica& each : resource_.replicas) {
+        if (is_heir(each) && each.quorum.needed.contains(primary_->node)) {
+            return objection(primary_->node, each);
+        }
+    }
+    if (!primary_->quorum.needed.empty()) {
+        return objection(*primary_->quorum.needed.begin(), *primary_);
+    }
+    return std::nullopt;
+}
+
 std::optional<verdict> judge::against_data() const {
     const std::vector<replica>& all = resource_.replicas;
     const auto other = std::ranges::find_if(
@@ -158,6 +180,9 @@ std::optional<verdict> judge::against_data() const {
             "if {} died now, no online node would have current data. See drbdadm status {}.",
             called(primary_->current ? primary_->node : other->node), resource_.name));
     }
+    if (auto found = against_quorum()) {
+        return found;
+    }
     if (!resource_.has_all_hosts.value_or(all.size() <= 2 ||
                                           std::ranges::all_of(all, &replica::connected))) {
         return not_safe(fmt::format(
@@ -168,8 +193,14 @@ std::optional<verdict> judge::against_data() const {
 }
 
 std::optional<verdict> judge::against_votes(const voter& lost) const {
-    if (lost.is_dispensable == voter::dispensable::yes ||
-        (lost.is_dispensable == voter::dispensable::if_fenced && lost.can_be_fenced)) {
+    const bool needs_fencing = lost.is_dispensable == voter::dispensable::if_fenced;
+    if (const auto& forecast = resource_.pacemaker;
+        needs_fencing && forecast && forecast->unfenceable.contains(lost.name)) {
+        return not_safe(fmt::format("if {} died now, no majority would be left, because {}. See "
+                                    "crm status.",
+                                    called(lost.name), forecast->unfenceable.at(lost.name)));
+    }
+    if (lost.is_dispensable == voter::dispensable::yes || (needs_fencing && lost.can_be_fenced)) {
         return std::nullopt;
     }
     if (lost.is_dispensable == voter::dispensable::unknown) {
@@ -201,8 +232,10 @@ bool judge::endangers(const cluster_status::fault& fault) const {
     const bool is_absent = std::ranges::any_of(
         cluster_.voters, [&](const voter& each) { return each.name == fault.node && !each.here; });
     if (fault.part == "fencing-device") {
-        return std::ranges::count(cluster_.voters, voter::dispensable::if_fenced,
-                                  &voter::is_dispensable) != 0;
+        return std::ranges::any_of(cluster_.voters, [](const voter& each) {
+            return each.is_dispensable == voter::dispensable::if_fenced &&
+                   !each.is_fencing_confirmed;
+        });
     }
     return fault.resource.empty() ? !is_absent : fault.resource == resource_.name;
 }
@@ -219,7 +252,13 @@ std::optional<verdict> judge::against_nodes() const {
     }
     for (const replica& each : resource_.replicas) {
         if (each.able && !each.trouble.empty()) {
-            return not_safe(fmt::format("on {}, {}.", called(each.node), each.trouble));
+            return not_safe(joined(
+                fmt::format("on {}, {}.", called(each.node), each.trouble),
+                each.is_in_doubt && !each.primary
+                    ? fmt::format("Correct the cause, then show that the service runs there: "
+                                  "lockstep evict {} --to {}.",
+                                  resource_.name, each.node)
+                    : ""));
         }
     }
     for (const cluster_status::fault& each : cluster_.faults) {
@@ -279,7 +318,40 @@ std::string judge::heirs() const {
     return fmt::format("{}", fmt::join(names, " or "));
 }
 
+// It visits each resource once, so that a cycle in the answer of a daemon does no harm.
+std::optional<verdict> judge::against_needs() const {
+    std::vector<std::string> due = resource_.needs;
+    std::set<std::string> seen{resource_.name};
+    std::optional<verdict> by_hand;
+    for (std::size_t at = 0; at < due.size(); ++at) {
+        const std::string name = due[at];
+        const cluster_status::resource* const needed = cluster_.find(name);
+        if (needed == nullptr || !seen.insert(name).second) {
+            continue;
+        }
+        const judge other(cluster_, *needed);
+        if (!other.is_served()) {
+            return not_safe(fmt::format("it needs resource {}, which does not run.", name));
+        }
+        if (verdict its = other.against_record().value_or(other.own_survival()); !its.is_safe()) {
+            its.sentence = fmt::format("It needs resource {}, and is no safer than that one. {}",
+                                       name, its.sentence);
+            if (its.how != urgency::none) {
+                return its;
+            }
+            by_hand = std::move(its);
+        }
+        due.insert(due.end(), needed->needs.begin(), needed->needs.end());
+    }
+    return by_hand;
+}
+
 verdict judge::survival() const {
+    const verdict own = own_survival();
+    return own.how == urgency::none ? against_needs().value_or(own) : own;
+}
+
+verdict judge::own_survival() const {
     using objection = std::optional<verdict> (judge::*)() const;
     for (const objection each :
          std::initializer_list<objection>{&judge::against_data, &judge::against_votes,
@@ -328,6 +400,11 @@ verdict of_cluster(const cluster_status& cluster, const cluster_status::resource
             made.how = std::max(made.how, urgency::soon);
             made.sentence += fmt::format(" Warning: {}. {}.", each.text, each.remedy);
         }
+    }
+    for (const distant_copy& each : resource.distant_copies) {
+        made.how = std::max(made.how, each.is_well() ? urgency::none : urgency::soon);
+        made.sentence = joined(
+            made.sentence, fmt::format("The distant copy on {} {}.", each.host, each.state_text()));
     }
     return made;
 }

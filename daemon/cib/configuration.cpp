@@ -105,6 +105,13 @@ private:
             resources(part, "");
         } else if (name == "constraints") {
             constraints(part);
+        } else if (name == "fencing-topology") {
+            for (const xmlNode* each : elements(part, "fencing-level")) {
+                made_.fencing_levels.push_back(
+                    {number_of(each, "index"), text_of(each, "target"),
+                     text_of(each, "target-pattern"), text_of(each, "target-attribute"),
+                     text_of(each, "target-value"), text_of(each, "devices")});
+            }
         }
     }
 

@@ -103,6 +103,16 @@ struct relation {
     std::string score; // or kind
 };
 
+// A level of the fencing topology. It has one of the three ways to name its targets.
+struct fencing_level {
+    std::uint32_t index = 0;
+    std::string target;
+    std::string target_pattern;
+    std::string target_attribute;
+    std::string target_value;
+    std::string devices; // separated by commas
+};
+
 struct configuration {
     version at;
     bool has_quorum = false;  // of the node that was asked
@@ -118,6 +128,7 @@ struct configuration {
     std::vector<relation> orders;
     std::vector<relation> colocations;
     std::size_t constraints = 0; // of all kinds
+    std::vector<fencing_level> fencing_levels{};
 
     const resource* find_resource(std::string_view id) const;
     const collection* find_collection(std::string_view id) const;

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,8 @@ struct node_facts {
     bool pacemaker = false;           // its fencer has a device for the node
     bool at_work = false;             // it is being fenced
     std::optional<last_fencing> last; // since the daemon's start
+    std::set<std::string> pacemaker_devices{};
+    bool has_working_method = false; // none of its devices is broken
 };
 
 struct fencing_facts {

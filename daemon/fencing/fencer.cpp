@@ -336,6 +336,13 @@ void fencer::members(const node_set& now) {
     parts_->members(now);
 }
 
+static bool works(const method& way, const std::vector<device_facts>& devices) {
+    return std::ranges::none_of(devices, [&way](const device_facts& each) {
+        return each.is == device_facts::health::broken &&
+               std::ranges::count(way.uses, each.name, &device_use::device) != 0;
+    });
+}
+
 fencing_facts fencer::facts() const {
     const parts& given = *parts_;
     fencing_facts all{given.settings.source,
@@ -349,8 +356,12 @@ fencing_facts fencer::facts() const {
     for (const auto& [id, name] : given.names) {
         node_facts node{id, name, {}, false, given.jobs.contains(id), std::nullopt};
         node.pacemaker = given.cluster_manager && given.cluster_manager->has_device(name);
+        if (node.pacemaker) {
+            node.pacemaker_devices = given.cluster_manager->devices_for(name);
+        }
         if (const fenced_node* const plan = given.plan_of(id)) {
             for (const method& way : plan->methods) {
+                node.has_working_method |= works(way, all.devices);
                 std::vector<std::string> used;
                 std::transform(way.uses.begin(), way.uses.end(), std::back_inserter(used),
                                [](const device_use& each) { return each.device; });

@@ -2,6 +2,8 @@
 
 #include <csignal>
 #include <filesystem>
+#include <iterator>
+#include <sstream>
 #include <utility>
 
 #include <fmt/format.h>
@@ -42,6 +44,11 @@ pacemaker::pacemaker(qb_loop_t* loop, std::string client, std::vector<std::strin
 bool pacemaker::has_device(const std::string& node) const {
     const auto found = has_device_.find(node);
     return runs_ && found != has_device_.end() && found->second;
+}
+
+std::set<std::string> pacemaker::devices_for(const std::string& node) const {
+    const auto found = devices_.find(node);
+    return found != devices_.end() ? found->second : std::set<std::string>{};
 }
 
 void pacemaker::look_for_devices() {
@@ -99,6 +106,11 @@ void pacemaker::line(std::string_view text) {
         own_action_ = power_called(text);
     } else if (is("fenced ")) {
         turned_off_(std::string(text));
+    } else if (is("names ")) {
+        std::istringstream words{std::string(text)};
+        std::string node;
+        words >> node;
+        devices_[node] = {std::istream_iterator<std::string>(words), {}};
     } else if (is("device ")) {
         const std::size_t blank = text.rfind(' ');
         has_device_[std::string(text.substr(0, blank))] = text.substr(blank + 1) == "yes";

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -36,6 +37,7 @@ public:
     bool runs() const { return runs_; }
     const std::string& complaint() const { return complaint_; } // what was the last problem
     bool has_device(const std::string& node) const;
+    std::set<std::string> devices_for(const std::string& node) const;
     // Pacemaker runs, and its devices may have changed.
     void look_for_devices();
 
@@ -59,7 +61,8 @@ private:
     // What it does to lost nodes by itself. Asked for the same it does that once.
     std::optional<power> own_action_;
     std::map<std::string, bool> has_device_;
-    std::string part_; // of a line
+    std::map<std::string, std::set<std::string>> devices_; // by node
+    std::string part_;                                     // of a line
     daemon::loop_timer later_;
     std::unique_ptr<daemon::child_process> watcher_;
     std::map<std::string, std::unique_ptr<daemon::child_process>> asked_; // by node

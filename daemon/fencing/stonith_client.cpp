@@ -5,6 +5,7 @@
 //       Prints, whenever it is known or has changed:
 //           runs yes|no              the fencer answers here
 //           device NODE yes|no       it has a device for the node
+//           names NODE DEVICE...     these devices, after each look
 //           action off|reboot        what Pacemaker does to a lost node by itself
 //           fenced NODE              it has turned the node off, whoever asked for that
 //       SIGURG makes it look for devices again.
@@ -163,7 +164,12 @@ private:
             const int count =
                 by_.commands_of(fencer)->query(fencer, st_opt_sync_call | including_this_node,
                                                each.c_str(), &devices, query_seconds);
+            std::string names = "names " + each;
+            for (const stonith_key_value_t* at = devices; at != nullptr; at = at->next) {
+                names += at->value != nullptr ? std::string(" ") + at->value : "";
+            }
             by_.free_list(devices, 1, 1);
+            say(names);
             changed("device " + each, count > 0);
         }
     }

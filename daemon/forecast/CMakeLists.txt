@@ -1,5 +1,5 @@
 lockstep_room(daemon/forecast
-  SOURCES forecast.cpp scheduler_report.cpp
+  SOURCES fencer_rules.cpp forecast.cpp scheduler_report.cpp
   DEPENDS kernel/base agent/status daemon/cib daemon/xml
   LIBRARIES tl::expected
   PRIVATE fmt::fmt)

@@ -6,6 +6,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/forecast/fencer_rules.hpp"
+
 namespace lockstep::forecast {
 
 namespace {
@@ -150,14 +152,32 @@ void describe_present(const evidence& seen, const service& of, const names& host
     }
 }
 
+void describe_fencing(const evidence& seen, status::pacemaker_forecast& into) {
+    into.fencing_digest = fencing_digest(seen.configuration);
+    if (!seen.configuration.is_on("stonith-enabled", true)) {
+        return;
+    }
+    for (const std::string& node : seen.now.online) {
+        const auto offered = seen.devices.find(node);
+        std::string why =
+            why_unfenceable(seen.configuration, seen.now, node,
+                            offered != seen.devices.end() ? offered->second : names{});
+        if (why.empty()) {
+            into.fenceable.insert(node);
+        } else {
+            into.unfenceable[node] = std::move(why);
+        }
+    }
+}
+
 // Empty if the service would survive that loss.
 std::string obstacle_without(const evidence& seen, const service& of, const names& hosts,
-                             const std::string& lost, const std::string& server) {
+                             const std::string& lost, const status::pacemaker_forecast& present) {
+    const std::string& server = present.runs_on;
     const placement then = placement_in(seen.without.at(lost), of, lost);
-    if (lost == server && seen.configuration.is_on("stonith-enabled", true) &&
-        !seen.fenceable.contains(lost)) {
-        return fmt::format(
-            "if {0} died now, Pacemaker would wait, because no fencing device runs for {0}", lost);
+    if (lost == server && present.unfenceable.contains(lost)) {
+        return fmt::format("if {} died now, Pacemaker would wait, because {}", lost,
+                           present.unfenceable.at(lost));
     }
     if (then.runs()) {
         return {};
@@ -176,7 +196,7 @@ std::string obstacle_without(const evidence& seen, const service& of, const name
 status::pacemaker_forecast forecast_for(const evidence& seen, const std::string& resource,
                                         const names& hosts) {
     status::pacemaker_forecast made;
-    made.fenceable = seen.fenceable;
+    describe_fencing(seen, made);
     const cib::collection* const clone = seen.configuration.clone_of(resource);
     if (clone == nullptr) {
         made.obstacle = "Pacemaker has no clone with drbd_resource=" + resource;
@@ -190,10 +210,10 @@ status::pacemaker_forecast forecast_for(const evidence& seen, const std::string&
         return made;
     }
     made.successor = placement_in(seen.without.at(made.runs_on), of, made.runs_on).promoted_on;
-    made.obstacle = obstacle_without(seen, of, hosts, made.runs_on, made.runs_on);
+    made.obstacle = obstacle_without(seen, of, hosts, made.runs_on, made);
     for (const auto& [lost, report] : seen.without) {
         if (made.obstacle.empty()) {
-            made.obstacle = obstacle_without(seen, of, hosts, lost, made.runs_on);
+            made.obstacle = obstacle_without(seen, of, hosts, lost, made);
         }
     }
     return made;

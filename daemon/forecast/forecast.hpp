@@ -20,8 +20,9 @@ struct evidence {
     scheduler_report now;
     std::map<std::string, scheduler_report> without; // each online node
     std::set<std::string> needed_for_quorum;
-    // A simulation assumes that fencing succeeds, so this is asked of the fencer.
-    std::set<std::string> fenceable;
+    // A simulation assumes that fencing succeeds, so the fencers of the other nodes are asked for
+    // their devices.
+    std::map<std::string, std::set<std::string>> devices; // by target
 };
 
 // `hosts` are the nodes that have a disk of the resource.

@@ -5,6 +5,8 @@
 // Standard input has these lines:
 //   resource NAME HOST...   a replicated resource, and the nodes that have a disk of it
 //   quorum NODE             corosync would lose its quorum with that node
+//   devices NODE DEVICE...  the fencers of the other nodes have these devices for that node
+//   unknown NODE            not all of them have said, so the local fencer is asked too
 // Standard output is a JSON object with the forecast of each resource, and the primitives of its
 // service as "members". Their parameters may be passwords, so they are no part of the forecast.
 #include <sys/resource.h>
@@ -36,6 +38,8 @@ constexpr std::chrono::seconds tool_limit{20};
 struct question {
     std::map<std::string, names> hosts; // by resource
     names needed_for_quorum;
+    std::map<std::string, names> devices; // by target
+    names unknown_devices;
 };
 
 question read_question(std::istream& input) {
@@ -47,6 +51,10 @@ question read_question(std::istream& input) {
         words >> kind >> name;
         if (kind == "quorum") {
             asked.needed_for_quorum.insert(name);
+        } else if (kind == "devices") {
+            asked.devices[name] = {std::istream_iterator<std::string>(words), {}};
+        } else if (kind == "unknown") {
+            asked.unknown_devices.insert(name);
         } else if (kind == "resource") {
             asked.hosts[name] = {std::istream_iterator<std::string>(words), {}};
         }
@@ -64,20 +72,14 @@ result<std::string> output_of(std::vector<std::string> words,
     return std::move(done.output);
 }
 
-// A device counts only while its resource works. With a watchdog, a lost node fences itself.
-bool can_fence(const forecast::evidence& seen, const std::string& node) {
-    const auto timeout = seen.configuration.properties.find("stonith-watchdog-timeout");
-    if (seen.configuration.is_on("have-watchdog", false) &&
-        timeout != seen.configuration.properties.end() &&
-        timeout->second.find_first_of("123456789") != std::string::npos) {
-        return true;
-    }
+void add_local_devices(forecast::evidence& seen, const std::string& node) {
     const std::string listed =
         output_of({"stonith_admin", "--list", node, "--output-as=xml"}).value_or("");
-    return std::ranges::any_of(seen.now.instances, [&listed](const auto& each) {
-        return each.is_fencing_device && each.is_working &&
-               listed.find(">" + each.id + "<") != std::string::npos;
-    });
+    for (const auto& each : seen.now.instances) {
+        if (listed.find(">" + each.id + "<") != std::string::npos) {
+            seen.devices[node].insert(each.id);
+        }
+    }
 }
 
 result<forecast::scheduler_report> report_of(const std::string& cib_file) {
@@ -117,9 +119,6 @@ result<> simulate_losses(forecast::evidence& seen, const std::string& directory)
             return tl::unexpected(report.error());
         }
         seen.without[node] = *std::move(report);
-        if (seen.configuration.is_on("stonith-enabled", true) && can_fence(seen, node)) {
-            seen.fenceable.insert(node);
-        }
     }
     return {};
 }
@@ -149,7 +148,11 @@ result<> answer(const question& asked, const std::string& directory) {
     }
     forecast::evidence seen;
     seen.needed_for_quorum = asked.needed_for_quorum;
+    seen.devices = asked.devices;
     return gather(seen, directory).map([&] {
+        for (const std::string& node : asked.unknown_devices) {
+            add_local_devices(seen, node);
+        }
         auto all = nlohmann::json::object();
         for (const auto& [resource, hosts] : asked.hosts) {
             all[resource] = forecast::forecast_for(seen, resource, hosts);

@@ -100,6 +100,9 @@ std::string text_of_status(const status::daemon_answer& said, bool with_verdicts
             out += node_line(each, resource.maintenance);
             out += each.node == all.self && !resource.maintenance ? step_lines(resource) : "";
         }
+        for (const status::distant_copy& each : resource.distant_copies) {
+            out += fmt::format("  {}: distant copy, {}\n", each.host, each.state_text());
+        }
         out += resource.maintenance ? "  in maintenance\n" : "";
         out += fault_lines(all, resource.name);
         for (const std::string& each : resource.explanations) {

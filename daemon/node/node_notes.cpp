@@ -10,8 +10,7 @@ namespace lockstep::daemon {
 
 constexpr std::size_t history_max = 100;
 
-node_notes::node_notes(const node_environment& env, const local_resources& resources,
-                       group_link& group)
+node_notes::node_notes(const node_environment& env, local_resources& resources, group_link& group)
     : env_(env), arbiter_(resources.node().arbiter), resources_(resources), group_(group),
       save_notes_(env.loop, [this] { save_notes(); }) {
     const auto notes = env_.store.notes().and_then([](const std::string& text) {
@@ -21,6 +20,21 @@ node_notes::node_notes(const node_environment& env, const local_resources& resou
         log_error("the history and the maintenance marks are lost: " + notes.error().text());
     }
     notes_ = notes.value_or(supervision::kept_notes{});
+    resources_.set_doubts(notes_.doubts);
+}
+
+// A new resource must not inherit the doubt about a removed one of its name.
+void node_notes::keep_doubts() {
+    service_doubts doubts = resources_.node().doubts;
+    std::erase_if(doubts, [this](const auto& each) {
+        return !resources_.all().contains(each.first) &&
+               resources_.node().last_record(each.first) == nullptr;
+    });
+    if (doubts != notes_.doubts) {
+        notes_.doubts = doubts;
+        save_notes_.set({});
+    }
+    resources_.set_doubts(std::move(doubts));
 }
 
 void node_notes::save_notes() {

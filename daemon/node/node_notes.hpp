@@ -1,5 +1,5 @@
-// What the daemon keeps across restarts besides the record: the history of failovers, and which
-// resources are in maintenance.
+// What the daemon keeps across restarts besides the record: the history of failovers, which
+// resources are in maintenance, and whose services have failed here.
 #pragma once
 
 #include <deque>
@@ -16,12 +16,14 @@ namespace lockstep::daemon {
 
 class node_notes {
 public:
-    node_notes(const node_environment& env, const local_resources& resources, group_link& group);
+    node_notes(const node_environment& env, local_resources& resources, group_link& group);
 
     // After each change: records the failovers that have ended on this node, and tells the others.
     // Returns them.
     std::vector<supervision::failover> time_failovers(const node_supervisor& supervisor);
     void note_failover(const supervision::failover& done);
+    // After each change.
+    void keep_doubts();
     // These two return whether the mark has changed.
     bool set_maintenance(const std::string& resource, bool is_on);
     bool follow_maintenance(const std::string& resource,
@@ -35,7 +37,7 @@ private:
 
     const node_environment& env_;
     arbiter::arbiter& arbiter_;
-    const local_resources& resources_;
+    local_resources& resources_;
     group_link& group_;
     supervision::kept_notes notes_;
     loop_timer save_notes_;

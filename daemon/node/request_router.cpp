@@ -172,6 +172,10 @@ known_of_resource request_router::known_of(const std::string& resource) const {
     known_of_resource known = use_.resources.known_of(
         resource, [this](node_id node) { return env_.cluster.name_of(node); });
     known.quorum_device = env_.cluster.quorum.device_host;
+    if (known.engine.lacks_quorum) {
+        known.missing_votes = missing_votes_text(
+            use_.supervisor.quorum_of(*use_.resources.all().at(resource)), resource);
+    }
     return known;
 }
 

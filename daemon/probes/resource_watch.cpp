@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include <fmt/format.h>
@@ -51,13 +52,16 @@ void resource_watch::examine(const daemon::local_resource& resource,
     examine_interfaces(resource);
     examine_settings(resource);
     note_peer_addresses(resource.terms().arbitration);
+    note_distant_copies(resource.terms());
     if (!resource.failure().empty()) {
         found_.faults.push_back(
             {resource.failure().starts_with("the engine") ? "engine" : "service", resource_,
              resource.failure(), see_log});
     } else if (!resource.doubt().empty()) {
         found_.faults.push_back(
-            {"service", resource_, resource.doubt(), {}, supervision::severity::degraded});
+            {"service", resource_, resource.doubt(),
+             "Correct the cause, then move the resource there by lockstep evict",
+             supervision::severity::degraded});
     } else {
         examine_steps(resource);
     }
@@ -167,6 +171,17 @@ void resource_watch::examine_settings(const daemon::local_resource& resource) {
     if (mismatches_ > mismatches_before_reload) {
         found_.faults.push_back(
             {"configuration", resource_, mismatch, "Run drbdadm adjust and lockstep reload there"});
+    }
+}
+
+void resource_watch::note_distant_copies(const daemon::resource_terms& terms) {
+    std::uint32_t hosts = 0;
+    for (const arbiter::mesh_host& each : terms.arbitration.mesh) {
+        hosts |= each.is_distant && each.has_disk && !terms.is_distant ? each.bit : 0;
+    }
+    if (const auto& state = engine_.sample().state) {
+        distant_copies_ =
+            status::distant_copies_of(*state, hosts, distant_copies_, std::time(nullptr));
     }
 }
 

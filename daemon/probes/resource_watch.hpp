@@ -31,6 +31,7 @@ public:
     const supervision::engine_sample& sample() const { return engine_.sample(); }
     const supervision::diagnosis& found() const { return found_; }
     const network_watch::addresses& peer_addresses() const { return peer_addresses_; }
+    const std::vector<status::distant_copy>& distant_copies() const { return distant_copies_; }
     // True once after the engine's hosts or guarantees have come to differ from the daemon's.
     bool take_reload_request() { return std::exchange(wants_reload_, false); }
 
@@ -38,6 +39,7 @@ private:
     void examine_steps(const daemon::local_resource& resource);
     void examine_interfaces(const daemon::local_resource& resource);
     void examine_settings(const daemon::local_resource& resource);
+    void note_distant_copies(const daemon::resource_terms& terms);
     void note_peer_addresses(const arbiter::resource_settings& hosts);
     void apply(const supervision::remedy& what);
     void attach_when_readable(const control::volume_snapshot& volume);
@@ -50,6 +52,7 @@ private:
     supervision::engine_supervisor supervisor_;
     supervision::diagnosis found_;
     network_watch::addresses peer_addresses_; // the last known ones
+    std::vector<status::distant_copy> distant_copies_;
     promoter::program_slot attach_;
     bool is_attaching_ = false;
     arbiter::instant active_at_ = 0;

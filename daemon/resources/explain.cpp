@@ -173,7 +173,7 @@ std::string_view trouble_of(const known_of_resource& known, node_id node,
            : known.record != nullptr && !known.record->in_sync.contains(node)
                ? "its data lacks acknowledged writes"
            : !said.up_to_date ? "its disk is not UpToDate"
-                              : "it is leaving";
+                              : "it is leaving, or its engine has no quorum";
 }
 
 std::string troubles(const known_of_resource& known) {
@@ -366,6 +366,13 @@ std::string obstacle_in(const placement::decision& decided) {
 explanation explain(const known_of_resource& known) {
     const cause why = cause_of(known);
     const line& text = lines.at(static_cast<std::size_t>(why));
+    // Without quorum no node is able, so the placement may find that before the arbiter is asked.
+    if (!known.missing_votes.empty() && (why == cause::no_quorum || why == cause::nobody_able ||
+                                         why == cause::unanswered || why == cause::no_data)) {
+        return {std::string(text.word), std::string(text.why),
+                evidence(known, why) + "; the engine on this node has no quorum",
+                known.missing_votes};
+    }
     const bool lacks_corosync = why == cause::no_majority && known.members.empty();
     return {std::string(text.word), std::string(text.why), evidence(known, why),
             std::string(lacks_corosync ? "start corosync on this node" : text.remedy)};

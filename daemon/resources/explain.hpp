@@ -75,7 +75,8 @@ struct known_of_resource {
     bool is_excluded = false;
     bool is_behind = false; // see node_situation
     std::string trouble;
-    std::string quorum_device;                        // the host of corosync's; empty: it has none
+    std::string missing_votes; // of the engine's quorum, in sentences with their remedy
+    std::string quorum_device; // the host of corosync's; empty: it has none
     const arbiter::resource_record* record = nullptr; // the committed one
     const arbiter::cluster_record* cluster = nullptr; // committed or not
     const arbiter::node_set& members;

@@ -45,7 +45,6 @@ local_resource::~local_resource() {
 void local_resource::configure(resource_terms terms) {
     const bool was_mesh = is_mesh();
     terms_ = std::move(terms);
-    doubt_.clear();
     // A reload must not start another attempt of a standby or of move-back.
     if (leaving() == departure::none && chosen().because != placement::rule::back) {
         move_.reset();
@@ -92,6 +91,15 @@ bool local_resource::has_all_hosts() const {
                                                           : engine_->mesh.connected) &
                        each.bit) != 0;
            });
+}
+
+std::string local_resource::doubt() const {
+    const auto found = node_.doubts.find(name());
+    return found != node_.doubts.end() &&
+                   std::ranges::count(terms_.policy.services, found->second.step,
+                                      &promoter::service_step::name) != 0
+               ? found->second.text()
+               : "";
 }
 
 bool local_resource::is_free() const {
@@ -151,7 +159,7 @@ report::entry local_resource::report() const {
     if (probed_.maintenance && duty_.serve && entry.services != report::service_state::none) {
         entry.services = report::service_state::running; // for all that other nodes may assume
     }
-    entry.trouble = entry.able ? doubt_ : forced_ + trouble();
+    entry.trouble = entry.able ? doubt() : forced_ + trouble();
     if (entry.able && engine_->has_differences) {
         entry.trouble = "some blocks differ from a peer's; run lockstep scrub on the Primary";
     }
@@ -436,7 +444,7 @@ arbiter::instant local_resource::settled_at() const {
 }
 
 void local_resource::services_run() {
-    doubt_.clear();
+    node_.doubts.erase(name());
     backoff_.services_started(node_.ports.now());
     if (runs()) {
         services_.end_restart();
@@ -468,9 +476,7 @@ void local_resource::services_failed(const promoter::chain_failure& how) {
         return;
     }
     if (how.during != promoter::verb::stop) {
-        doubt_ = fmt::format(
-            "{} {}, and has not run there since; correct the cause, then run lockstep reload there",
-            how.step, what);
+        node_.doubts[name()] = {how.step, how.during == promoter::verb::start};
     }
     try_again_later(because);
     if (how.during == promoter::verb::stop && !was_to_run) {

@@ -111,7 +111,7 @@ public:
     }
     const std::string& failure() const { return trouble_; } // of the services, or of a role change
     // The services are not known to work here, although the node is eligible again.
-    const std::string& doubt() const { return doubt_; }
+    std::string doubt() const;
     // Why the services stay here against a request; empty if they do not.
     std::string cancelled_move() const;
     // The hosts of a mesh that the cluster network does not reach, as bits of mesh_facts.
@@ -182,8 +182,7 @@ private:
     bool could_not_step_down_ = false; // and is not tried again before a while
     peer_departure departure_;
     std::string trouble_; // why it can't run here for now
-    std::string doubt_;
-    std::string forced_; // precedes the reported trouble after a forced demotion
+    std::string forced_;  // precedes the reported trouble after a forced demotion
     planned_move move_;
     failure_backoff backoff_;
     probed_facts probed_;

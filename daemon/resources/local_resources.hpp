@@ -53,6 +53,7 @@ public:
     void leave(departure how);
     void forget(asker who);
     void set_loaded_configuration(std::uint64_t id);
+    void set_doubts(service_doubts all) { node_.doubts = std::move(all); } // as they were stored
 
     // --- what is known ---
 

@@ -10,6 +10,7 @@
 #include "daemon/resources/local_relations.hpp"
 #include "daemon/resources/node_ports.hpp"
 #include "daemon/resources/resource_policy.hpp"
+#include "daemon/resources/service_doubt.hpp"
 
 namespace lockstep::daemon {
 
@@ -59,6 +60,7 @@ struct node_situation {
     cluster_placement plan{arbiter.book(), reports};
     local_relations relations{plan};
     std::uint64_t loaded_configuration = 0; // the id of a version of `lockstep apply`
+    service_doubts doubts{};
 
     // The committed record of that resource; without a majority, the record as it was.
     const arbiter::resource_record* last_record(const std::string& resource) const;

@@ -5,7 +5,12 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/status/forecast_json.hpp"
+#include "agent/status/mesh_json.hpp"
 #include "daemon/arbiter/codec.hpp"
+
+namespace lockstep::daemon {
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(service_doubt, step, was_starting)
+} // namespace lockstep::daemon
 
 namespace lockstep::supervision {
 
@@ -22,7 +27,7 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(order_result, id, problem)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(notice, id, event, resource, summary, text, topic, state)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(notices, all)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(notices_handled, ids, are_done)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(kept_notes, maintenance, history)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(fencing_means, pacemaker_devices, has_own_method)
 static void to_json(json& /*to*/, const heartbeat& /*from*/) {}
 static void from_json(const json& /*from*/, heartbeat& /*to*/) {}
 
@@ -40,6 +45,19 @@ static void to_json(json& to, const fault& from) {
 static void from_json(const json& from, fault& to) {
     to = {from.at("part"),   from.at("resource"), from.at("text"),
           from.at("remedy"), from.at("level"),    from.value("kind", "")};
+}
+
+static void to_json(json& to, const kept_notes& from) {
+    to = {{"maintenance", from.maintenance}, {"history", from.history}};
+    if (!from.doubts.empty()) {
+        to["doubts"] = from.doubts;
+    }
+}
+
+static void from_json(const json& from, kept_notes& to) {
+    from.at("maintenance").get_to(to.maintenance);
+    from.at("history").get_to(to.history);
+    to.doubts = from.value("doubts", to.doubts);
 }
 
 static void to_json(json& to, const takeover_outlook& from) {
@@ -76,6 +94,15 @@ static void to_json(json& to, const node_health& from) {
     if (!from.resyncs.empty()) {
         to["resyncs"] = from.resyncs;
     }
+    const auto put_unless_empty = [&to](const char* key, const auto& value) {
+        if (!value.empty()) {
+            to[key] = value;
+        }
+    };
+    put_unless_empty("quorums", from.quorums);
+    put_unless_empty("distant_copies", from.distant_copies);
+    put_unless_empty("doubts", from.doubts);
+    put_unless_empty("fencing", from.fencing);
 }
 
 static void from_json(const json& from, node_health& to) {
@@ -95,6 +122,10 @@ static void from_json(const json& from, node_health& to) {
     if (from.contains("resyncs")) {
         from.at("resyncs").get_to(to.resyncs);
     }
+    to.quorums = from.value("quorums", to.quorums);
+    to.distant_copies = from.value("distant_copies", to.distant_copies);
+    to.doubts = from.value("doubts", to.doubts);
+    to.fencing = from.value("fencing", to.fencing);
 }
 
 namespace {

@@ -12,8 +12,11 @@
 #include <variant>
 #include <vector>
 
+#include "agent/status/distant_copy.hpp"
 #include "agent/status/pacemaker_forecast.hpp"
+#include "agent/status/quorum_outlook.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
+#include "daemon/resources/service_doubt.hpp"
 #include "kernel/base/error.hpp"
 
 namespace lockstep::supervision {
@@ -57,6 +60,14 @@ struct takeover_outlook {
     bool operator==(const takeover_outlook&) const = default;
 };
 
+// How the fencer of one node would fence another node.
+struct fencing_means {
+    std::set<std::string> pacemaker_devices{}; // those that Pacemaker's fencer there could use
+    bool has_own_method = false;               // all devices of one method work from there
+
+    bool operator==(const fencing_means&) const = default;
+};
+
 struct node_health {
     bool standby = false;
     bool needs_fencing = false; // it cannot stop its services
@@ -69,6 +80,11 @@ struct node_health {
     std::map<std::string, std::uint32_t> settings;     // digests of what must be equal on all nodes
     std::map<std::string, takeover_outlook> takeovers; // by resource; none before release 0.3.0
     std::map<std::string, unsigned> resyncs; // percent, of those that run to or from this node
+    // The following are empty before release 0.4.0.
+    std::map<std::string, status::quorum_outlook> quorums{}; // those that are not empty
+    std::map<std::string, std::vector<status::distant_copy>> distant_copies{};
+    std::set<std::string> doubts{};                 // resources; see daemon::service_doubt
+    std::map<std::string, fencing_means> fencing{}; // for each other node
 
     bool operator==(const node_health&) const = default;
 };
@@ -142,6 +158,7 @@ std::uint8_t format_for(const message& what);
 struct kept_notes {
     std::set<std::string> maintenance;
     std::deque<failover> history;
+    daemon::service_doubts doubts{};
 };
 
 constexpr std::size_t text_bytes_max = 1 << 20;

@@ -7,7 +7,8 @@
 /** @typedef {{name: string, votes: number, online: boolean, standby: boolean, faults: string[]}} Voter */
 /** @typedef {{node: string, primary: boolean, inSync: boolean, connected: boolean, services: string,
  *             running: boolean, upToDate: boolean, trouble: string, resyncPercent?: number}} Replica */
-/** @typedef {{name: string, urgency: number, label: string, group: string, sentence: string, replicas: Replica[]}} Row */
+/** @typedef {{name: string, urgency: number, label: string, group: string, sentence: string, replicas: Replica[],
+ *             distantCopies?: string[]}} Row */
 /** @typedef {{majority: boolean, nodes: Voter[], history: string[], resources: Row[]}} Cluster */
 
 const LABELS = ["needs somebody", "not protected", "in sync", "safe"];
@@ -79,12 +80,13 @@ function replicaCell(node, replica) {
 }
 
 /** @type {(nodes: Voter[], row: Row, isExplained: boolean) => HTMLElement[]} */
-function pictureRows(nodes, {name, urgency, label, group, sentence, replicas}, isExplained) {
+function pictureRows(nodes, {name, urgency, label, group, sentence, replicas, distantCopies}, isExplained) {
   const head = element("th", name, element("small", group && group !== name ? `${label}, with ${group}` : label));
   const rows = [element("tr", Object.assign(head, {scope: "row", title: sentence}),
                         ...nodes.map(node => replicaCell(node, replicas.find(each => each.node === node.name))))];
-  if (isExplained) {
-    const why = Object.assign(element("th", sentence), {colSpan: nodes.length + 1});
+  // The sentence ends with the distant copies.
+  for (const text of isExplained ? [sentence] : distantCopies ?? []) {
+    const why = Object.assign(element("th", text), {colSpan: nodes.length + 1});
     rows.push(Object.assign(element("tr", why), {className: "why"}));
   }
   rows.forEach(each => each.dataset.urgency = urgency);

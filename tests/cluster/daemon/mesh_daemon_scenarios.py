@@ -59,7 +59,7 @@ def a_survivor_takes_over_without_waiting_for_a_ping(it, mesh):
     it.runs_on(it.beta)
     same(it.starts(it.beta), ["alpha", "beta"])
     it.until_record(it.gamma, primary=2, in_sync=[2, 3])
-    status_says(it.beta, "Not safe: a host or a disk is missing")
+    status_says(it.beta, "would have no quorum. The vote of alpha is missing")
     it.start(it.alpha)
     mesh.in_sync()  # the daemons connect by themselves, and adjust would do so at the same time
     mesh.adjust(options="quorum majority;")

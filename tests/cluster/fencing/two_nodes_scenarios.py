@@ -12,6 +12,7 @@ from harness.corosync import CorosyncCluster
 from harness.daemons import DISK, Daemons
 from harness.power_switch import PowerSwitch, put_agent
 from harness.runner import main, run_scenarios
+from harness.screen import status_says
 
 POLICY = "common { promotion self; }\n"
 
@@ -75,6 +76,33 @@ def a_survivor_fences_and_takes_over(it):
     it.until_record(it.beta, primary=2, in_sync=[1, 2])
 
 
+def a_node_is_fenceable_if_its_peer_could_fence_it(it):
+    def load(node, **methods):
+        node.write("/etc/lockstep.conf", POLICY + f"""fencing {{
+    action off; monitor-interval 1;
+    device switch {{ agent fence_power; ip {it.switch.address}; }}
+    device dead {{ agent fence_power; ip 127.0.0.1:1; }}
+    node alpha {{ {methods["alpha"]} }}
+    node beta {{ {methods["beta"]} }}
+}}
+""")
+        node.run("lockstep", "reload")
+
+    def all_say(sentence):
+        until(lambda: len(it.status(it.alpha)["faults"]) == 2, "both have found the dead device")
+        for node in it.cluster.nodes:
+            status_says(node, sentence)
+
+    # Neither node reaches its own management board, and the first method for alpha is broken.
+    load(it.alpha, alpha="device dead;", beta="device switch;")
+    load(it.beta, alpha="method first { device dead; } method second { device switch; }", beta="device dead;")
+    all_say("Safe: ")
+    load(it.beta, alpha="method both { device switch; device dead; }", beta="device switch;")
+    all_say("died now, no majority would be left. It needs a fencing device that works")
+    load(it.beta, alpha="device switch;", beta="device switch;")
+    all_say("Safe: ")
+
+
 def the_primary_wins_when_they_lose_each_other(it):
     it.switch.done.clear()
     it.alpha.link(False)
@@ -95,6 +123,7 @@ def run(stage):
         bad = run_scenarios([
             nobody_takes_over_without_a_device,
             a_survivor_fences_and_takes_over,
+            a_node_is_fenceable_if_its_peer_could_fence_it,
             the_primary_wins_when_they_lose_each_other,
         ], it, is_story=True)
         if bad:

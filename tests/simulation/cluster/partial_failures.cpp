@@ -282,11 +282,12 @@ private:
                });
     }
 
-    // `lockstep reload`: no probe can tell that a service would start again.
+    // It stands for a move to that node: no probe can tell that a service would start again.
     void confirm_repair(unsigned id) {
         if (auto* const resource = probes_.resource_on(id);
             resource != nullptr && !resource->doubt().empty()) {
-            resource->configure(resource->terms());
+            cluster_.at(id + 1).resources()->set_doubts({});
+            resource->look();
         }
     }
 

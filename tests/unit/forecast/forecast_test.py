@@ -88,6 +88,29 @@ def a_recovery_that_cannot_complete_is_named(case):
     assert "would not" in found["obstacle"] and "log is unmanaged" in found["obstacle"], found
 
 
+def a_node_is_fenceable_by_the_rules_of_the_fencer(case):
+    def unfenceable(offered, *levels):
+        case.cluster.text = with_devices
+        if levels:
+            case.cluster.run("cibadmin", "--create", "--scope=configuration", "--xml-text", "<fencing-topology>" + "".join(
+                f'<fencing-level id="l{at}" index="{at}" {each}/>' for at, each in enumerate(levels, 1)) + "</fencing-topology>")
+        return case.forecast(f"devices alpha {offered}\n")["unfenceable"].get("alpha", "")
+
+    case.cluster.text = case.first.replace("</resources>", "".join(
+        f'<primitive id="{each}" class="stonith" type="fence_any"/>' for each in ("left", "right")) + "</resources>")
+    case.cluster.run("crm_attribute", "--name=stonith-enabled", "--update=true")
+    case.cluster.run("crm_attribute", "--node=alpha", "--name=rack", "--update=1")
+    case.cluster.simulate()
+    with_devices = case.cluster.text
+    assert "no fencing device runs for alpha" in unfenceable("")
+    assert unfenceable("left") == unfenceable("left", 'target="beta" devices="right"') == ""
+    for selector in ('target="alpha"', 'target-pattern="^al"', 'target-attribute="rack" target-value="1"'):
+        assert unfenceable("left", f'{selector} devices="left,right"').endswith("can use: right"), selector
+    assert unfenceable("left right", 'target="alpha" devices="left,right"') == ""
+    assert unfenceable("left", 'target="alpha" devices="right"', 'target="alpha" devices="left"') == ""
+    assert unfenceable("left", 'target="alpha" devices="right"', 'target-pattern="." devices="left"') != ""
+
+
 def a_ban_of_another_resource_does_not_count(case):
     assert case.after("crm_resource", "--resource=unrelated", "--ban", "--node=beta")["obstacle"] == ""
 

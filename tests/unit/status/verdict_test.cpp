@@ -125,6 +125,48 @@ void under_pacemaker_only_its_scheduler_can_promise_a_takeover(void**) {
     now.says(urgency::soon, "Unknown whether it is safe: Pacemaker does not answer on alpha.");
 }
 
+void the_engines_must_keep_their_quorum_without_any_host(void**) {
+    trio now;
+    now.r0.replicas[1].quorum = {.needed = {"gamma"}};
+    now.says(urgency::none, "Safe: ");
+    now.r0.replicas[0].quorum = {.needed = {"beta"}, .absent = {"delta"}};
+    now.says(urgency::soon, "Not safe: if beta died now, the engine on this node would have no "
+                            "quorum. The vote of delta is missing");
+    now.r0.replicas[1].quorum = {.needed = {"alpha"}, .removed = {3}};
+    now.says(urgency::soon,
+             "the engine on beta would have no quorum. The removed host with "
+             "node-id 3 still counts as a missing vote: run drbdadm forget-peer r0:3");
+}
+
+void a_resource_is_no_safer_than_those_that_it_needs(void**) {
+    trio now;
+    now.r0.needs = {"r1"};
+    now.cluster.resources = {now.r0, now.r0, now.r0};
+    auto& all = now.cluster.resources;
+    all[1].name = "r1";
+    all[1].needs = {"r2"};
+    all[2].name = "r2"; // it needs r1, as only a wrong answer of a daemon can say
+    const auto verdict = [&now] { return verdict_of({now.cluster}, "r0", std::nullopt); };
+    assert_true(verdict().is_safe());
+    all[1].promotion = "manual";
+    assert_true(verdict().label() == "in sync");
+    all[2].held = true;
+    assert_true(verdict().label() == "not protected");
+    assert_true(verdict().sentence.ends_with("and wait for lockstep release r2."));
+    all[2].replicas[0].primary = false;
+    assert_true(verdict().sentence.ends_with("it needs resource r2, which does not run."));
+}
+
+void an_unusable_distant_copy_is_a_warning(void**) {
+    trio now;
+    now.r0.distant_copies = {{.host = "delta", .is_current = true, .lag_ms = 1500}};
+    now.says(urgency::none, "Safe: ");
+    assert_true(verdict_of({now.cluster}, "r0", {})
+                    .sentence.ends_with("The distant copy on delta lags by 1.5 s (0 KiB)."));
+    now.r0.distant_copies[0].unusable_since = 1;
+    now.says(urgency::soon, "Safe: ");
+}
+
 void the_local_engine_can_overrule_the_cluster(void**) {
     trio now;
     now.says(urgency::at_once, "Not safe. Its engine does not answer.", health_of_silent_engine());
@@ -169,6 +211,9 @@ int main() {
         cmocka_unit_test(what_keeps_the_standby_from_taking_over_is_named),
         cmocka_unit_test(a_fault_of_another_resource_does_not_count),
         cmocka_unit_test(under_pacemaker_only_its_scheduler_can_promise_a_takeover),
+        cmocka_unit_test(the_engines_must_keep_their_quorum_without_any_host),
+        cmocka_unit_test(a_resource_is_no_safer_than_those_that_it_needs),
+        cmocka_unit_test(an_unusable_distant_copy_is_a_warning),
         cmocka_unit_test(the_local_engine_can_overrule_the_cluster),
         cmocka_unit_test(without_an_answer_of_the_daemon_nothing_is_safe),
         cmocka_unit_test(a_broken_device_fences_nobody),
