@@ -19,6 +19,7 @@
 #include "agent/drbdadm/last_valid.hpp"
 #include "agent/drbdadm/load.hpp"
 #include "agent/drbdadm/programs.hpp"
+#include "agent/drbdadm/quorum_guard.hpp"
 
 namespace lockstep::drbdadm {
 
@@ -74,6 +75,9 @@ int usage_failure(const std::string& text) {
 
 int perform_on(session& run, const subject& on) {
     const command& what = *run.request.what;
+    if (daemon_refuses_stop(run, *on.owner)) {
+        return exit_state_refused;
+    }
     if (what.needs_peer && on.owner->peer == nullptr) {
         config::select_peer(*on.owner, run.request.peer, true, run.found);
         print_diagnostics(run);

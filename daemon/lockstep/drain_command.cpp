@@ -11,6 +11,7 @@
 
 #include "agent/daemon_client/client.hpp"
 #include "agent/status/cluster_status.hpp"
+#include "agent/status/departure.hpp"
 #include "daemon/lockstep/move_commands.hpp"
 #include "kernel/base/program.hpp"
 
@@ -74,6 +75,10 @@ private:
                 all.voters.size() > 2) {
                 return fail(fmt::format("without {} no majority would be left", node_), {},
                             "start the offline nodes first");
+            }
+            if (const std::string cost = status::quorum_cost_of_departure(all, node_);
+                !cost.empty() && !how_.is_forced) {
+                return fail(cost, {}, "bring the distant copy back first, or add --force");
             }
             for (const cluster_status::resource& each : all.resources) {
                 const auto there =

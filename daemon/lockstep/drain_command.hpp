@@ -12,6 +12,7 @@ namespace lockstep::daemon {
 struct drain_options {
     std::string node;    // empty: this one
     std::string command; // for the shell of this node
+    bool is_forced = false;
     bool reboots = false;
     std::chrono::seconds limit{}; // of each request; the waits for resyncs and the node have none
 };

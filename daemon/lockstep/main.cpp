@@ -28,6 +28,7 @@ using daemon::request;
 using daemon::verb;
 
 constexpr int code_no_answer = 1;
+constexpr int code_objection = 3;
 
 int complain(const std::string& text) {
     fmt::print(stderr, "lockstep: {}\n", daemon::printable(text));
@@ -104,9 +105,25 @@ int exit_code_of(const result<>& done) {
     return done ? 0 : complain(done.error().text());
 }
 
+// systemd sets SERVICE_RESULT for the stop of a unit. A refusal cannot keep a node from shutting
+// down, and would only keep it from leaving in order.
+result<> check_quorum(const request& move, const client_options& how) {
+    if (move.what == verb::evict || move.what == verb::rebalance || how.is_forced ||
+        std::getenv("SERVICE_RESULT") != nullptr) {
+        return {};
+    }
+    return daemon::check_quorum_without(move.node).map_error([](error why) {
+        why.remedy += ", or add --force";
+        return why;
+    });
+}
+
 // The wait for a resync and the move share one limit, of which a shutdown keeps half for the move.
 int run_move(const request& what, client_options how) {
     const std::chrono::seconds limit(how.wait_s);
+    if (const auto kept = check_quorum(what, how); !kept) {
+        return exit_code_of(kept);
+    }
     if (how.is_dry_run) {
         return exit_code_of(daemon::print_preview(what, limit));
     }
@@ -134,6 +151,7 @@ CLI::App* add_drain(CLI::App& program, daemon::drain_options& into) {
         "drain", "moves the services off a node, upgrades or reboots it, and waits for its resync");
     made->add_option("NODE", into.node, "by default this one");
     made->add_option("--run", into.command, "shell command to run here once the node is free");
+    made->add_flag("--force", into.is_forced, "also if the quorum needs the node");
     made->add_flag("--reboot", into.reboots, "then reboots that node");
     return made;
 }
@@ -193,7 +211,8 @@ int main(int argc, char** argv) try {
         return to;
     };
     const auto with_force = [&](CLI::App* to) {
-        to->add_flag("--force", how.is_forced, "also if the node has the only good copy");
+        to->add_flag("--force", how.is_forced,
+                     "also if the node has the only good copy, or the quorum needs it");
         return with_dry_run(to);
     };
     with_json(command(verb::status, "shows the cluster as this node's daemon sees it"));
@@ -232,6 +251,9 @@ int main(int argc, char** argv) try {
     with_resource(
         command(verb::may_force, "checks whether lockstepd would accept a forced promotion"))
         ->required();
+    CLI::App* const may_stop = program.add_subcommand(
+        "may-stop", "checks whether a resource keeps its quorum without this node");
+    with_resource(may_stop)->required();
     with_force(
         command(verb::leave, "enters standby and disconnects the replicas, before a shutdown"));
     with_node(command(verb::fence, "switches a node off"))->required();
@@ -273,6 +295,10 @@ int main(int argc, char** argv) try {
     }
     if (!what.node.empty() && (what.what == verb::standby || what.what == verb::online)) {
         what.what = what.what == verb::standby ? verb::node_standby : verb::node_online;
+    }
+    if (may_stop->parsed()) {
+        const auto kept = daemon::check_quorum_without({}, what.resource);
+        return exit_code_of(kept) == 0 ? 0 : code_objection;
     }
     if (drain->parsed()) {
         // The stop of a service may take its whole stop-limit.

@@ -11,6 +11,7 @@
 #include <nlohmann/json.hpp>
 
 #include "agent/daemon_client/client.hpp"
+#include "agent/status/departure.hpp"
 
 namespace lockstep::daemon {
 
@@ -130,6 +131,20 @@ result<> print_preview(const request& move, std::chrono::seconds limit, bool is_
                                                : "No resource would move.\n");
         return seen.stalled.empty() ? result<>{} : verdict_on(move, seen);
     });
+}
+
+result<> check_quorum_without(const std::string& node, const std::string& resource) {
+    request what;
+    what.what = verb::status;
+    const auto cluster = ask(what, 5s).and_then(
+        [](const answer& said) { return status::parse_cluster_status(said.text); });
+    // A node that leaves disconnects its replicas by drbdadm, which asks here too.
+    if (!cluster || (node.empty() && cluster->leaves)) {
+        return {};
+    }
+    const std::string cost =
+        status::quorum_cost_of_departure(*cluster, node.empty() ? cluster->self : node, resource);
+    return cost.empty() ? result<>{} : fail(cost, {}, "bring the distant copy back first");
 }
 
 result<std::string> stopped_by(const request& move) {

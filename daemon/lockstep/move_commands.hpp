@@ -21,4 +21,8 @@ result<std::string> stopped_by(const request& move);
 // An error: the move must not begin. A leave is never refused, because a shutdown has to end.
 result<> await_second_copies(const request& move, std::optional<std::chrono::seconds> limit);
 
+// It fails if a service would lose its quorum without that node; an empty name stands for this
+// one. A daemon that does not answer has no objection.
+result<> check_quorum_without(const std::string& node, const std::string& resource = {});
+
 } // namespace lockstep::daemon

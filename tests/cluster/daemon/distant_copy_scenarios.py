@@ -5,7 +5,7 @@
 
 import sys
 
-from harness.checks import ended, same, until
+from harness.checks import ended, expect, has, refused, same, until
 from harness.corosync import CorosyncCluster
 from harness.daemons import ENVIRONMENT
 from harness.resources import DISK, peer_devices, status
@@ -27,6 +27,67 @@ def the_cluster_is_safe_without_the_distant_host_as_a_member(it, mesh):
     it.runs_on(it.alpha)
     status_says(it.alpha, "Safe: if this node died now, beta would take over by itself.")
     ended(it.alpha.try_run("lockstep", "doctor"), 0)
+
+
+def copy_on(it, node):
+    return it.resource(node)["distant-copies"][0]
+
+
+def all_nodes_show_the_lag(it, mesh):
+    has(status_says(it.voter, "The distant copy on gamma lags by"), "gamma: distant copy, lags by", "Safe: ")
+    mesh.limit_rate(mesh.gamma, "1mbit")
+    it.alpha.shell("head -c 8M /dev/urandom >/srv/burst && sync /srv/burst")
+    until(lambda: copy_on(it, it.voter)["lag-bytes"] > 1 << 20, "the voter knows the lag")
+    mesh.limit_rate(mesh.gamma, "10gbit")
+    until(lambda: copy_on(it, it.voter)["lag-bytes"] == 0, "the copy has caught up")
+
+
+def no_command_takes_the_quorum_while_the_copy_is_away(it, mesh):
+    mesh.gamma.power_off()
+    has(status_says(it.voter, "Not safe: if alpha died now, the engine on beta would have no quorum. The vote of gamma"),
+        "The distant copy on gamma has been away since")
+    status_says(it.beta, "gamma: distant copy, has been away")
+    until(lambda: it.beta.try_run("lockstep", "may-stop", "r0").returncode == 3, "beta knows that the Primary needs it")
+    for node, command in ((it.alpha, "lockstep standby"), (it.voter, "lockstep standby beta"), (it.beta, "lockstep leave"),
+                          (it.voter, "lockstep drain alpha"), (it.beta, "drbdadm down r0"), (it.beta, "drbdadm down all"),
+                          (it.beta, "drbdadm disconnect r0"), (it.beta, "drbdadm detach r0")):
+        refused(node, *command.split(), saying="resource r0 would have no quorum and serve no I/O, because its distant copy")
+    it.voter.shell("lockstep standby && lockstep online")
+    it.alpha.shell("date >/srv/served && sync /srv/served")
+
+
+def force_and_a_shutdown_are_not_refused(it, mesh):
+    it.beta.shell("lockstep standby --force && lockstep online")
+    it.beta.run("env", "SERVICE_RESULT=success", "lockstep", "leave")
+    until(lambda: not status(it.alpha)["devices"][0]["quorum"], "the refusals were right")
+    it.beta.run("lockstep", "online")
+    mesh.returns(mesh.gamma)
+    mesh.in_sync()
+    status_says(it.voter, "Safe: ")
+    if it.explained(it.alpha) != "primary":
+        it.voter.run("lockstep", "evict", "r0", "--to", "alpha")
+    it.runs_on(it.alpha)
+
+
+def a_secondary_may_follow_a_copy_that_has_left_gracefully(it, mesh):
+    mesh.gamma.run("drbdadm", "down", "r0")
+    until(lambda: any(each.get("quorum", {}).get("absence-excused") for each in it.resource(it.beta)["nodes"]),
+          "the Primary has excused gamma")
+    it.beta.run("drbdadm", "down", "r0")
+    it.alpha.shell("date >/srv/alone && sync /srv/alone")
+    for node in (it.beta, mesh.gamma):
+        node.run("drbdadm", "up", "r0")
+    mesh.in_sync()
+
+
+def a_full_resync_makes_the_copy_unusable(it, mesh):
+    mesh.limit_rate(mesh.gamma, "1mbit")
+    mesh.gamma.shell("drbdadm down r0 && drbdadm --force create-md r0 && drbdadm up r0")
+    status_says(it.voter, "The distant copy on gamma has been unusable since")
+    expect(copy_on(it, it.voter)["unusable-since"] > 0, copy_on(it, it.voter))
+    mesh.limit_rate(mesh.gamma, "10gbit")
+    mesh.in_sync()
+    has(status_says(it.voter, "The distant copy on gamma lags by"), "Safe: ")
 
 
 def the_local_peer_takes_over_with_all_writes_while_the_copy_lags(it, mesh):
@@ -69,6 +130,11 @@ def run_all():
         mesh.nodes, mesh.gamma = [it.alpha, it.beta, gamma], gamma
         failed = run_scenarios([
             the_cluster_is_safe_without_the_distant_host_as_a_member,
+            all_nodes_show_the_lag,
+            no_command_takes_the_quorum_while_the_copy_is_away,
+            force_and_a_shutdown_are_not_refused,
+            a_secondary_may_follow_a_copy_that_has_left_gracefully,
+            a_full_resync_makes_the_copy_unusable,
             the_local_peer_takes_over_with_all_writes_while_the_copy_lags,
             a_node_that_has_only_the_distant_data_is_not_promoted,
         ], it, mesh, is_story=True)
