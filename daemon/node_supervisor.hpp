@@ -111,7 +111,8 @@ private:
     const parts use_;
     probes::pacemaker_probe pacemaker_;
     probes::takeover_probe takeovers_;
-    probes::service_probe services_{loop_, use_.resources, pacemaker_, [this] {
+    probes::service_probe services_{loop_, use_.resources, pacemaker_, use_.state_directory,
+                                    [this] {
                                         report_health();
                                         node().ports.changed();
                                     }};

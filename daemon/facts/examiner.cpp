@@ -1,8 +1,10 @@
 #include "daemon/facts/examiner.hpp"
 
+#include <fcntl.h>
 #include <sys/stat.h>
 
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <ctime>
 #include <utility>
@@ -31,8 +33,15 @@ bool is_gone(const std::string& path) {
     return ::lstat(path.c_str(), &ignored) != 0 && (errno == ENOENT || errno == ENOTDIR);
 }
 
-bool is_gone_for(const process& writer, const std::string& path) {
-    return is_gone(fmt::format("/proc/{}/root{}", writer.pid, path));
+// overlayfs reports each write a second time, on a mount of its upper layer that no table lists.
+bool is_on_listed_mount(const std::string& link, pid_t writer) {
+    const owned_fd proc(::open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    const auto mount = mounts::mount_at(proc.get(), AT_FDCWD, link).value_or(0);
+    return std::ranges::any_of(
+        std::array{std::to_string(writer), std::string("self")}, [&](const std::string& each) {
+            const auto table = mounts::read_mount_table(proc.get(), each);
+            return table && std::ranges::count(*table, mount, &mounts::mount_entry::id) != 0;
+        });
 }
 
 } // namespace
@@ -40,7 +49,7 @@ bool is_gone_for(const process& writer, const std::string& path) {
 examiner::examiner(qb_loop_t* loop, std::string memory_file,
                    std::function<void(const answers&)> changed)
     : loop_(loop), memory_file_(std::move(memory_file)), changed_(std::move(changed)),
-      stored_(read_file_unchanged(memory_file_).value_or("{}")), writes_(stored_),
+      stored_(read_file_unchanged(memory_file_).value_or("")), writes_(stored_),
       next_look_(loop, [this] { look(); }), next_tell_(loop, [this] { tell(); }) {}
 
 void examiner::ask(const question& asked) {
@@ -187,6 +196,13 @@ void examiner::take(const process& member, const open_files& files,
     }
 }
 
+bool examiner::was_running(const service& its, const std::string& unit, const process& writer) {
+    const auto oldest = its.seen.oldest.find(unit);
+    return its.is.is_running && oldest != its.seen.oldest.end() &&
+           oldest->second <= writer.started &&
+           read_process(oldest->second.pid).value_or(process{}).started == oldest->second;
+}
+
 // True: the file holds state of one of the owners.
 bool examiner::note(const file_evidence& file, const process& writer,
                     const std::vector<owner>& owners) {
@@ -198,10 +214,11 @@ bool examiner::note(const file_evidence& file, const process& writer,
             continue;
         }
         is_state = true;
-        const bool is_visible = !is_gone(file.path) || is_gone_for(writer, file.path);
+        const bool is_confirmed = !each.is_unit || was_running(its->second, each.name, writer);
         if (writes_.note(each.resource, file.path,
-                         {each.name, each.is_unit, writer.started, writer.name, is_visible})) {
-            next_tell_.set({});
+                         {each.name, each.is_unit, writer.started, writer.name, file.is_visible,
+                          is_confirmed})) {
+            is_confirmed ? next_tell_.set({}) : look_within({});
         }
     }
     return is_state;
@@ -216,12 +233,12 @@ void examiner::written(const std::string& path, const process& writer, owned_fd 
     if (owners.empty()) {
         return;
     }
-    // overlayfs reports each write a second time, with a path within its upper layer that leads
-    // nowhere. A path that has changed belongs to a file that was renamed just now.
-    if (is_gone(path) && is_gone_for(writer, path) && path_with_content(file.get()) == path) {
+    const std::string link = fmt::format("/proc/self/fd/{}", file.get());
+    const file_evidence seen{.path = path, .is_visible = is_visible(link, path)};
+    if (!seen.is_visible && !is_on_listed_mount(link, writer.pid)) {
         return;
     }
-    if (note({path}, writer, owners) && held_.size() < held_files_max) {
+    if (note(seen, writer, owners) && held_.size() < held_files_max) {
         held_.insert_or_assign(path,
                                held_file{std::move(file), writer, std::move(owners), clock::now()});
     }
@@ -233,27 +250,34 @@ void examiner::follow_renames() {
     }
     for (const auto& [path, each] : held_) {
         if (const auto now = path_with_content(each.file.get()); now && *now != path) {
-            note({*now}, each.writer, each.owners);
+            const std::string link = fmt::format("/proc/self/fd/{}", each.file.get());
+            note({.path = *now, .is_visible = is_visible(link, *now)}, each.writer, each.owners);
         }
     }
     std::erase_if(held_, [](const auto& each) { return clock::now() > each.second.since + soon; });
 }
 
 void examiner::review_files(const std::string& resource, service& its, storage_map& storages) {
+    const bool is_standby = its.is.units.empty() && its.is.instances.empty();
+    const auto has_ended = [&](const outside_write& write) {
+        return is_standby || (its.is.is_running && was_restarted(write, its.seen.oldest));
+    };
     std::erase_if(writes_.of(resource), [&](const auto& each) {
         const auto& [path, write] = each;
-        if (is_declared_local(path, its.is.local_files)) {
+        if (is_declared_local(path, its.is.local_files) ||
+            (!write.is_confirmed && has_ended(write))) {
             return true;
         }
         if (held_.contains(path)) {
             return false; // its writer may be newer than this look, or about to rename it
         }
-        const bool is_settled = its.is.is_running && its.lookup.problem().empty();
-        return (write.is_visible &&
-                (is_gone(path) || storages.of_path(path) == storage::replicated)) ||
-               (is_settled && (was_restarted(write, its.seen.oldest) ||
-                               (write.is_unit && !its.lookup.units().contains(write.owner))));
+        // Nothing but the end of the writer can be known about a file that is not visible.
+        return write.is_visible ? is_gone(path) || storages.of_path(path) == storage::replicated
+                                : has_ended(write);
     });
+    for (auto& each : writes_.of(resource)) {
+        each.second.is_confirmed |= its.is.is_running;
+    }
     its.data_paths_outside.clear();
     for (const std::string& path : its.lookup.data_paths()) {
         if (class_of_data_path(path, its.is.local_files, storages) == file_class::state) {
@@ -323,8 +347,9 @@ void examiner::tell() {
     for (auto& [resource, its] : services_) {
         answer now = its.of_last_look;
         now.unexamined = daemon::printable_line(now.unexamined.substr(0, 300));
-        if (auto state = finding_of_state(its.is, its.data_paths_outside, writes_.of(resource));
-            state && its.is.is_running) {
+        outside_writes::by_path files = writes_.of(resource);
+        std::erase_if(files, [](const auto& each) { return !each.second.is_confirmed; });
+        if (auto state = finding_of_state(its.is, its.data_paths_outside, files)) {
             now.findings.insert(now.findings.begin(), *std::move(state));
         }
         if (std::exchange(its.told, now) != now) {
@@ -334,9 +359,10 @@ void examiner::tell() {
     if (!changed.empty()) {
         changed_(changed);
     }
-    // After a failure, such as a full /run, the next call tries again.
+    // After a failure, such as a full disk, the next call tries again.
     if (std::string text = writes_.text();
-        text != stored_ && replace_file(memory_file_, text, {.is_durable = false})) {
+        text != stored_ && (text.empty() ? ::unlink(memory_file_.c_str()) == 0 || errno == ENOENT
+                                         : replace_file(memory_file_, text).has_value())) {
         stored_ = std::move(text);
     }
 }

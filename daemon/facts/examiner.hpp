@@ -22,7 +22,8 @@ namespace lockstep::facts {
 
 class examiner {
 public:
-    // `memory_file` keeps the outside_writes for the next run of the program.
+    // `memory_file` keeps the outside_writes for the next run of the program, and exists only while
+    // there are some.
     examiner(qb_loop_t* loop, std::string memory_file, std::function<void(const answers&)> changed);
 
     void ask(const question& asked);
@@ -61,6 +62,7 @@ private:
     void adopt(const std::map<pid_t, std::vector<process>>& servers, storage_map& storages);
     void take(const process& member, const open_files& files, const std::vector<owner>& owners);
     void written(const std::string& path, const process& writer, owned_fd file);
+    static bool was_running(const service& its, const std::string& unit, const process& writer);
     bool note(const file_evidence& file, const process& writer, const std::vector<owner>& owners);
     void follow_renames();
     void review_files(const std::string& resource, service& its, storage_map& storages);

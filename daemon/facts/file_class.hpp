@@ -31,6 +31,9 @@ struct file_evidence {
     // It is mapped, or open without O_APPEND and not as standard output or error. A program that
     // opens a file so intends to read it again, which is how a journal differs from a log.
     bool is_random_access = false;
+    // The path leads this process to the same file. It does not if a mount has covered the file,
+    // or if the writer has a mount namespace with another file system there.
+    bool is_visible = true;
 };
 
 // The patterns are those of fnmatch(3). One that matches a directory covers all that is below it.

@@ -20,7 +20,7 @@ namespace lockstep::facts {
 constexpr int question_signal = SIGURG; // a program that has just started ignores it
 constexpr std::chrono::seconds heartbeat_interval{2};
 
-// The service of a resource that is Primary on this node.
+// The service of a resource. On a standby it has no units and no instances.
 struct subject {
     std::vector<std::string> units;
     // The instances of its agents and commands, as their processes have them in the environment.

@@ -1,11 +1,14 @@
 #include "daemon/facts/outside_writes.hpp"
 
+#include <utility>
+
 #include <nlohmann/json.hpp>
 
 namespace lockstep::facts {
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(start_time, ticks, pid)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(outside_write, owner, is_unit, writer, process, is_visible)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(outside_write, owner, is_unit, writer, process, is_visible,
+                                   is_confirmed)
 
 bool was_restarted(const outside_write& write, const std::map<std::string, start_time>& oldest) {
     const auto found = oldest.find(write.owner);
@@ -23,14 +26,23 @@ outside_writes::outside_writes(std::string_view stored) {
 std::string outside_writes::text() const {
     auto listed = files_;
     std::erase_if(listed, [](const auto& each) { return each.second.empty(); });
-    return nlohmann::json(listed).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    return listed.empty() ? ""
+                          : nlohmann::json(listed).dump(-1, ' ', false,
+                                                        nlohmann::json::error_handler_t::replace);
 }
 
 bool outside_writes::note(const std::string& resource, const std::string& path,
                           const outside_write& write) {
     by_path& files = files_[resource];
-    return (files.size() < files_max || files.contains(path)) &&
-           files.insert_or_assign(path, write).second;
+    const auto known = files.find(path);
+    if (known == files.end()) {
+        return files.size() < files_max && files.emplace(path, write).second;
+    }
+    // Of a file that is not visible the latest writer counts, because its restart ends the entry.
+    if (known->second.is_confirmed && (known->second.is_visible || !write.is_confirmed)) {
+        return false;
+    }
+    return !std::exchange(known->second, write).is_confirmed && write.is_confirmed;
 }
 
 } // namespace lockstep::facts

@@ -1,7 +1,7 @@
 // The files outside replicated storage to which services have written state. Pure.
 //
-// A file stays listed after it is closed, and over a restart of lockstepd. Only evidence removes
-// it: it is gone or declared, or the writer's part of the service has been restarted.
+// A file stays listed until it is gone or declared. A restart of the service, a move or a reboot
+// is no evidence, because the acknowledged data are still in that file.
 #pragma once
 
 #include <map>
@@ -17,9 +17,11 @@ struct outside_write {
     bool is_unit = false;
     start_time writer;
     std::string process;
-    // The path leads to the file also outside the writer's mount namespace, so its absence there
-    // means that the file is gone.
+    // See file_evidence. Only then does the absence of the path mean that the file is gone.
     bool is_visible = true;
+    // The writer was part of the running service. A unit's ExecStartPre is not, and what it writes
+    // is written again at each start.
+    bool is_confirmed = false;
 };
 
 // `oldest` has the start of the oldest process of each owner that has one. A unit without a
@@ -34,9 +36,9 @@ public:
 
     // From text(). It ignores any other text.
     explicit outside_writes(std::string_view stored);
-    std::string text() const;
+    std::string text() const; // empty if no file is listed
 
-    // True: the file is new.
+    // True: the list has changed.
     bool note(const std::string& resource, const std::string& path, const outside_write& write);
     by_path& of(const std::string& resource) { return files_[resource]; }
 

@@ -102,13 +102,14 @@ std::optional<storage> storage_of(pid_t pid, const struct statx& file, storage_m
 // The descriptor may have been closed and used again since `file` was read.
 void add_written(const std::string& link, const struct statx& file, storage lies_on,
                  bool is_random_access, open_files& into) {
-    std::string path = link_target(link);
+    const std::string path = link_target(link);
     const auto now = status_of(link);
     if (path.starts_with('/') && now && now->stx_ino == file.stx_ino &&
         file_system_of(*now) == file_system_of(file)) {
         const bool has_content =
             S_ISBLK(now->stx_mode) || (now->stx_nlink > 0 && now->stx_size > 0);
-        into.written.push_back({std::move(path), lies_on, has_content, is_random_access});
+        into.written.push_back(
+            {path, lies_on, has_content, is_random_access, is_visible(link, path)});
     }
 }
 
@@ -117,6 +118,15 @@ void add_written(const std::string& link, const struct statx& file, storage lies
 std::string link_target(const std::string& link) {
     std::error_code ignored;
     return std::filesystem::read_symlink(link, ignored);
+}
+
+bool is_visible(const std::string& link, const std::string& path) {
+    const auto opened = status_of(link);
+    const auto named = status_of(path);
+    return !opened ||
+           (named && named->stx_ino == opened->stx_ino &&
+            file_system_of(*named) == file_system_of(*opened)) ||
+           link_target(link) != path;
 }
 
 std::optional<process> read_process(pid_t pid) {

@@ -50,4 +50,8 @@ std::set<ino_t> sockets_of(pid_t pid);
 // The target of a link in /proc; empty if it is gone.
 std::string link_target(const std::string& link);
 
+// Whether `path`, which was the target of that link, leads this process to the same file. That is
+// also assumed of a file that has been renamed or deleted since.
+bool is_visible(const std::string& link, const std::string& path);
+
 } // namespace lockstep::facts

@@ -69,14 +69,24 @@ std::optional<finding> finding_of_state(const subject& service,
     const std::string first =
         !data_paths.empty()
             ? "the service keeps data in " + shown(data_paths.front())
-            : fmt::format("the service's process {} writes {}",
-                          shown(written.begin()->second.process), shown(written.begin()->first));
+            : fmt::format("the service's process {} {} {}", shown(written.begin()->second.process),
+                          service.is_running ? "writes" : "has written",
+                          shown(written.begin()->first));
+    if (data_paths.empty() && !written.begin()->second.is_visible) {
+        return finding{
+            finding_kind::state_outside,
+            first + " on another file system than this node has there, which is not replicated",
+            "Save that file, and restart the service if it has started before the mount; or else "
+            "list the file " +
+                declaration(service, "local-files")};
+    }
     return finding{
         finding_kind::state_outside,
         fmt::format("{}{} not replicated", first,
                     data_paths.size() + written.size() > 1 ? " and further files, which are"
                                                            : ", which is"),
-        fmt::format("Move the data to {}, or list what a failover may leave behind {}",
+        fmt::format("Move the data to {} and delete the old copy, or list what a failover may "
+                    "leave behind {}",
                     service.mounts.empty() ? "a replicated file system" : service.mounts.front(),
                     declaration(service, "local-files"))};
 }

@@ -1,5 +1,7 @@
 #include "daemon/probes/service_probe.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -12,7 +14,6 @@ namespace lockstep::probes {
 namespace {
 
 constexpr const char* question_file = "/run/lockstepd.services";
-constexpr const char* memory_file = "/run/lockstepd.written";
 constexpr auto hangs_after = 4 * facts::heartbeat_interval;
 constexpr std::chrono::seconds killed_after{60};
 constexpr std::chrono::seconds restart_pause{1};
@@ -34,8 +35,11 @@ supervision::fault fault_of(const std::string& resource, const facts::finding& f
 } // namespace
 
 service_probe::service_probe(qb_loop_t* loop, const daemon::local_resources& resources,
-                             const pacemaker_probe& pacemaker, std::function<void()> changed)
-    : loop_(loop), resources_(resources), pacemaker_(pacemaker), changed_(std::move(changed)) {}
+                             const pacemaker_probe& pacemaker, const std::string& state_directory,
+                             std::function<void()> changed)
+    : loop_(loop), resources_(resources), pacemaker_(pacemaker), changed_(std::move(changed)),
+      memory_file_(state_directory + "/written-outside"),
+      had_memory_file_(::access(memory_file_.c_str(), F_OK) == 0) {}
 
 // It has the serial number of the last question, so that it equals an unchanged one.
 facts::subject service_probe::subject_of(const daemon::local_resource& resource) const {
@@ -59,12 +63,27 @@ facts::subject service_probe::subject_of(const daemon::local_resource& resource)
     return made;
 }
 
+bool service_probe::may_have_left_files(const std::string& resource) const {
+    const auto given = answers_.find(resource);
+    return given != answers_.end()
+               ? std::ranges::count(given->second.findings, facts::finding_kind::state_outside,
+                                    &facts::finding::kind) != 0
+               : had_memory_file_ && !answered_once_.contains(resource);
+}
+
 void service_probe::poll() {
     facts::question wanted;
     for (const auto& [name, resource] : resources_.all()) {
-        facts::subject its = resource->is_serving() ? subject_of(*resource) : facts::subject{};
+        facts::subject its = resource->is_serving() || may_have_left_files(name)
+                                 ? subject_of(*resource)
+                                 : facts::subject{};
         if (its.is_empty()) {
             continue;
+        }
+        if (!resource->is_serving()) {
+            its.units.clear();
+            its.instances.clear();
+            its.is_running = false;
         }
         if (const auto before = question_.find(name);
             before == question_.end() || before->second != its) {
@@ -118,7 +137,7 @@ void service_probe::supervise_program() {
     program_ = std::make_unique<daemon::child_process>(
         loop_,
         daemon::program{
-            {promoter::helper_program("lockstep-facts"), question_file, memory_file}, {}, {}},
+            {promoter::helper_program("lockstep-facts"), question_file, memory_file_}, {}, {}},
         daemon::child_process::hooks{[this](std::string_view text) { printed(text); },
                                      [this](const daemon::child_end& end) {
                                          problem_ = "lockstep-facts has ended: " +
@@ -146,6 +165,7 @@ void service_probe::printed(std::string_view text) {
              facts::answers_in(line_.substr(0, end)).value_or(facts::answers{})) {
             if (question_.contains(name)) {
                 answers_[name] = std::move(given);
+                answered_once_.insert(name);
                 has_changed = true;
             }
         }
@@ -159,10 +179,10 @@ bool service_probe::is_waiting() const {
     return std::ranges::any_of(resources_.all(), [this](const auto& each) {
         const auto& [name, resource] = each;
         const auto asked = question_.find(name);
-        return asked != question_.end()
-                   ? !asked->second.is_running
-                   : resource->is_serving() && !(resource->control().in_effect().empty() &&
-                                                 pacemaker_.steps_of(name).empty());
+        return resource->is_serving() &&
+               (asked != question_.end() ? !asked->second.is_running
+                                         : !(resource->control().in_effect().empty() &&
+                                             pacemaker_.steps_of(name).empty()));
     });
 }
 

@@ -1,13 +1,15 @@
 // Keeps the findings about the services that run on this node up to date.
 //
 // One program, lockstep-facts, examines all of them, because a look at a process or a file system
-// may hang. It runs only while this node is the Primary of a resource with a service.
+// may hang. It runs only while this node is the Primary of a resource with a service, or has
+// files that a service has left behind here.
 #pragma once
 
 #include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -21,7 +23,8 @@ namespace lockstep::probes {
 class service_probe {
 public:
     service_probe(qb_loop_t* loop, const daemon::local_resources& resources,
-                  const pacemaker_probe& pacemaker, std::function<void()> changed);
+                  const pacemaker_probe& pacemaker, const std::string& state_directory,
+                  std::function<void()> changed);
 
     // Follows the roles, the services and the configuration.
     void poll();
@@ -38,6 +41,7 @@ private:
     using clock = std::chrono::steady_clock;
 
     facts::subject subject_of(const daemon::local_resource& resource) const;
+    bool may_have_left_files(const std::string& resource) const;
     void send_question();
     void supervise_program();
     void printed(std::string_view text);
@@ -46,6 +50,9 @@ private:
     const daemon::local_resources& resources_;
     const pacemaker_probe& pacemaker_;
     const std::function<void()> changed_;
+    const std::string memory_file_;
+    const bool had_memory_file_; // at the start
+    std::set<std::string> answered_once_;
     facts::question question_;
     facts::answers answers_;
     std::uint64_t serial_ = 0;

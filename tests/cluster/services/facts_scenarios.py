@@ -125,6 +125,25 @@ def only_evidence_ends_the_doubt(it):
     service_runs(it, "echo a >/var/lib/app/draft; mv /var/lib/app/draft /var/lib/app/state")
     says(it, "Not safe", "/var/lib/app/state, which is")
     restart(it)
+    says(it, "The service runs on alpha. Not safe", "/var/lib/app/state")
+    it.alpha.run("lockstep", "evict", "r0", "--to", "beta", seconds=90)
+    it.kill_daemon(it.alpha)
+    says(it, "lockstepd does not run")
+    it.start_daemon(it.alpha)
+    says(it, "The service runs on beta. Not safe: on alpha,", "has written /var/lib/app/state", "delete the old copy")
+    it.alpha.run("rm", "/var/lib/app/state")
+    says(it, "The service runs on beta. Safe: ")
+    it.alpha.run("lockstep", "evict", "r0", "--to", "alpha", seconds=90)
+    is_safe(it)
+
+
+def a_file_that_a_replicated_mount_covers_is_named(it):
+    service_runs(it, "cd /var/lib/app; mount --bind /srv /var/lib/app; echo a >>covered; echo a >>/var/lib/aaa")
+    says(it, "writes /var/lib/aaa and further files")
+    it.alpha.run("rm", "/var/lib/aaa")
+    says(it, "Not safe", "writes /var/lib/app/covered on another file system", "started before the mount")
+    it.alpha.run("umount", "/var/lib/app")
+    restart(it)
     is_safe(it)
 
 
@@ -189,6 +208,7 @@ def run():
             one_write_of_a_process_that_has_ended_is_named,
             a_look_that_hangs_is_unknown,
             only_evidence_ends_the_doubt,
+            a_file_that_a_replicated_mount_covers_is_named,
             a_data_path_must_be_replicated,
             a_mount_must_be_replicated,
             the_service_itself_must_listen_at_the_address,

@@ -68,6 +68,9 @@ def a_hardened_unit_that_writes_outside_is_named(site):
     service_runs(site, "for each in /srv/app/a /tmp/a /var/lib/app/cache /var/lib/app/records; do echo a >>$each; done")
     site.until_verdict("app", "Not safe: .* writes /var/lib/app/records, which is not replicated. Move the data to /srv/app",
                        site.gamma)
+    if not UNDER_PACEMAKER:
+        site.alpha.run("lockstep", "restart", "app", seconds=90)
+        site.until_verdict("app", "runs on alpha. Not safe: .* /var/lib/app/records, which is not")
     started = site.alpha.run("systemctl", "show", "--property=InvocationID", "app")
     if UNDER_PACEMAKER:
         site.alpha.run("crm_resource", "--resource", "app-2-service", "--meta", "--set-parameter", "lockstep-local-files",
