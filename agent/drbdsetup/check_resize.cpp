@@ -3,10 +3,13 @@
 #include <fcntl.h>
 #include <linux/fs.h>
 #include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include <cerrno>
 #include <cstring>
+#include <fstream>
 
 #include <fmt/format.h>
 
@@ -34,6 +37,16 @@ result<std::uint64_t> device_bytes(const std::string& path) {
     return bytes;
 }
 
+// udev has probed the disk when it grew, before the metadata were at its new end, and has taken it
+// for the file system inside. Without udev, or with a read-only /sys, nothing is to be corrected.
+void send_change_event(const std::string& path) {
+    if (struct stat disk = {}; ::stat(path.c_str(), &disk) == 0 && S_ISBLK(disk.st_mode)) {
+        std::ofstream(
+            fmt::format("/sys/dev/block/{}:{}/uevent", major(disk.st_rdev), minor(disk.st_rdev)))
+            << "change";
+    }
+}
+
 result<> remember(std::uint32_t minor, const std::string& path) {
     const result<std::uint64_t> bytes = device_bytes(path);
     if (!bytes) {
@@ -47,6 +60,9 @@ result<> remember(std::uint32_t minor, const std::string& path) {
         if (value.size == *bytes && value.name == path) {
             return {};
         }
+    }
+    if (value.size != *bytes && value.name == path) {
+        send_change_event(path);
     }
     value.size = *bytes;
     value.name = path;

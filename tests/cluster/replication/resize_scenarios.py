@@ -4,6 +4,7 @@
 """
 
 import contextlib
+import socket
 import subprocess
 import sys
 
@@ -18,6 +19,7 @@ from harness.runner import after, main
 MIB = 1 << 20
 OLD, NEW = 32 * MIB, 64 * MIB
 KNOWN = "/var/lib/drbd/drbd-minor-0.lkbd"
+NETLINK_KOBJECT_UEVENT = 15
 
 
 class GrowingPair(Pair):
@@ -134,6 +136,24 @@ def a_disk_that_grew_while_it_was_down_is_found(pair):
     pair.equal(data_bytes(NEW))
 
 
+def udev_probes_each_disk_again_after_the_metadata_have_moved(pair):
+    pair.fresh()
+    pair.set_disks(NEW)
+    awaited = {node.disks["sdb1"][1].removeprefix("/dev/") for node in pair.nodes}
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK, NETLINK_KOBJECT_UEVENT) as events:
+        events.bind((0, 1))
+        pair.alpha.run("drbdadm", "resize", "r0")
+
+        def all_have_changed():
+            with contextlib.suppress(BlockingIOError):
+                while event := events.recv(8192).split(b"\0")[0].decode():
+                    if event.startswith("change@"):
+                        awaited.discard(event.rpartition("/")[2])
+            return not awaited
+        until(all_have_changed, lambda: f"a change event for {awaited}")
+    pair.in_sync()
+
+
 def attach_remembers_how_large_the_disk_is(pair):
     pair.fresh()
     pair.alpha.run("drbdadm", "secondary", "r0")
@@ -195,6 +215,7 @@ SCENARIOS = [a_device_grows_under_a_mounted_filesystem,
              a_crashed_node_attaches_after_an_online_resize, each_node_finds_its_metadata_after_a_second_growth,
              each_node_of_a_mesh_finds_its_metadata_after_a_second_growth,
              a_disk_that_grew_while_it_was_down_is_found, attach_remembers_how_large_the_disk_is,
+             udev_probes_each_disk_again_after_the_metadata_have_moved,
              a_smaller_size_is_taken_when_asked_for, the_command_ends_when_a_slow_peer_has_agreed,
              a_peer_that_does_not_answer_is_named_and_the_device_grows_later]
 
