@@ -29,12 +29,6 @@ result<setup::plan> planned(const setup::answers& wanted, const setup::survey& h
     });
 }
 
-bool is_confirmed() {
-    std::cout << "\nDo that? yes or no [no]: " << std::flush;
-    std::string line;
-    return std::getline(std::cin, line) && (line == "yes" || line == "y");
-}
-
 result<> consult_doctor(const setup::answers& wanted, const std::string& host) {
     doctor::findings found;
     doctor::setup all = read_setup(host, {}, found);
@@ -91,10 +85,11 @@ result<> set_up(setup_options how, const std::string& host) {
     if (how.dry_run) {
         return {};
     }
-    if (!how.yes && (!asks || !is_confirmed())) {
-        return fail("nothing was changed", {}, asks ? "" : "without a terminal it needs --yes");
+    if (!how.yes && !asks) {
+        return fail("nothing was changed", {}, "without a terminal it needs --yes");
     }
-    return commission(*what, how.given, host);
+    return (how.yes ? result<>{} : setup::confirm("\nDo that?", "nothing was changed"))
+        .and_then([&] { return commission(*what, how.given, host); });
 }
 
 } // namespace lockstep::daemon

@@ -6,8 +6,7 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
-#include <istream>
-#include <ostream>
+#include <iostream>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -274,6 +273,16 @@ result<> interview(answers& into, const survey& here, std::istream* person, std:
         }
     }
     return {};
+}
+
+result<> confirm(const std::string& question, const std::string& outcome) {
+    std::cout << question << " [y/N] " << std::flush;
+    std::string line;
+    if (!std::getline(std::cin, line)) {
+        std::cout << std::endl;
+        return fail(outcome + ", because nobody answered", {}, "add --yes in a script");
+    }
+    return line == "y" || line == "Y" || line == "yes" ? result<>{} : fail(outcome);
 }
 
 std::string command_line_of(answers given) {

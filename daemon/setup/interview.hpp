@@ -29,6 +29,10 @@ std::vector<question> questions_for(answers& into);
 // Fills in what is missing. Without `person` suggestions are taken.
 result<> interview(answers& into, const survey& here, std::istream* person, std::ostream& out);
 
+// The last question of a command, on the standard streams. Unless the answer is yes, it fails with
+// `outcome`, such as "nothing was changed".
+result<> confirm(const std::string& question, const std::string& outcome);
+
 // What gives the same answers on another node.
 std::string command_line_of(answers given);
 
