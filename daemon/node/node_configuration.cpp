@@ -8,6 +8,7 @@
 
 #include "agent/config/sites.hpp"
 #include "daemon/log.hpp"
+#include "daemon/settings/ip_address.hpp"
 #include "daemon/settings/secrets.hpp"
 
 namespace lockstep::daemon {
@@ -55,6 +56,7 @@ result<> node_configuration::load(const std::string& text) {
         log_error(fmt::format("{}: resources with errors stay as they were\n{}",
                               env_.settings.config_file, configured->errors));
     }
+    claim_addresses(*wanted);
     unknown_hosts_.clear();
     std::set<std::string> names = configured->unusable;
     for (const configured_resource& each : configured->all) {
@@ -119,7 +121,38 @@ void node_configuration::serve(const configured_resource& configured, const reso
     terms.is_distant = home && configured.site != home;
     terms.two_primaries = configured.two_primaries;
     lease_addresses(terms.policy.services, terms);
+    for (promoter::service_step& each : terms.policy.services) {
+        if (each.address) {
+            each.address->is_of_node = is_node_address(each.address->address);
+        }
+    }
     resources_.serve(std::move(terms));
+}
+
+void node_configuration::claim_addresses(const policies& wanted) {
+    const auto& records = resources_.node().arbiter.book().state().resources;
+    std::set<std::string> configured;
+    std::set<std::string> served;
+    for (const auto& [name, policy] : wanted.named()) {
+        const auto record = records.find(name);
+        for (const promoter::service_step& each : policy.services) {
+            if (!each.address || is_node_address(each.address->address)) {
+                continue;
+            }
+            configured.insert(each.address->address);
+            if (record != records.end() && record->second.primary == env_.cluster.self) {
+                served.insert(each.address->address);
+            }
+        }
+    }
+    address_claims_.follow(std::move(configured), served);
+}
+
+bool node_configuration::is_node_address(const std::string& address) const {
+    return std::ranges::any_of(env_.cluster.nodes, [&](const corosync::cluster_node& each) {
+        return settings::ip_address::from_text(each.address) ==
+               settings::ip_address::from_text(address);
+    });
 }
 
 std::optional<unsigned>

@@ -13,6 +13,7 @@
 #include "daemon/node/fencing_service.hpp"
 #include "daemon/node/settings_warnings.hpp"
 #include "daemon/node/shutdown_order.hpp"
+#include "daemon/promoter/address_claims.hpp"
 #include "daemon/resource_table.hpp"
 #include "daemon/supervision/messages.hpp"
 
@@ -23,7 +24,7 @@ public:
     node_configuration(const node_environment& env, local_resources& resources,
                        fencing_service& fencing)
         : env_(env), resources_(resources), fencing_(fencing), shutdown_order_(env.loop),
-          warnings_(env) {}
+          warnings_(env), address_claims_(env.loop) {}
 
     // After an error everything is as it was. The first call may use the last valid drbd.conf.
     result<> read();
@@ -41,6 +42,8 @@ public:
 private:
     result<> load(const std::string& text);
     void serve(const configured_resource& configured, const resource_policy& policy, bool dropped);
+    void claim_addresses(const policies& wanted);
+    bool is_node_address(const std::string& address) const;
     std::optional<unsigned> home_site_of(const configured_resource& configured) const;
     void warn_of_unknown_host(const std::string& resource, const std::vector<std::string>& names);
     std::optional<node_id> node_called(const std::vector<std::string>& names) const;
@@ -50,6 +53,7 @@ private:
     fencing_service& fencing_;
     shutdown_order shutdown_order_;
     settings_warnings warnings_;
+    promoter::address_claims address_claims_;
     bool was_read_ = false;
     std::chrono::milliseconds score_delay_{};
     std::string watchdog_;

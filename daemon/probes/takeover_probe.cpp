@@ -96,9 +96,9 @@ void takeover_probe::poll() {
     while (const daemon::local_resource* const resource = running_ ? nullptr : next_due()) {
         const auto steps = steps_of(*resource);
         running_ = {resource->name(), {{steps.begin(), steps.end()}, {}}, 0, began};
-        if (std::string obstacle = obstacle_of_front_end(front_end_of_(resource->name()));
-            !obstacle.empty()) {
-            running_->so_far.obstacles.push_back(std::move(obstacle));
+        if (std::string text = obstacle_of_front_end(front_end_of_(resource->name()));
+            !text.empty()) {
+            running_->so_far.obstacles.push_back({std::move(text)});
         }
         go_on();
         began = now();
@@ -115,7 +115,7 @@ void takeover_probe::go_on() {
                       [this, check](const promoter::program_slot::program_end& end) {
                           // A program that the daemon could not start says nothing about the step.
                           if (!end.lacks_resources) {
-                              note(check.obstacle(end));
+                              note(check.obstacle(end), end.how.too_late);
                           }
                           next_.set(std::chrono::seconds(end.lacks_resources ? 1 : 0));
                       });
@@ -126,11 +126,13 @@ void takeover_probe::go_on() {
     end_check();
 }
 
-void takeover_probe::note(const std::string& obstacle) {
+void takeover_probe::note(const std::string& reason, bool is_slow_check) {
     const promoter::service_step& step = running_->so_far.steps.at(running_->next_step++);
-    if (!obstacle.empty()) {
+    if (!reason.empty()) {
         running_->so_far.obstacles.push_back(
-            fmt::format("a takeover could not start {}: {}", step.name, obstacle));
+            {fmt::format("a takeover {} not start {}: {}", is_slow_check ? "might" : "could",
+                         step.name, reason),
+             is_slow_check});
     }
 }
 
@@ -146,9 +148,12 @@ void takeover_probe::end_check() {
 std::vector<supervision::fault> takeover_probe::faults() const {
     std::vector<supervision::fault> all;
     for (const auto& [resource, found] : findings_) {
-        for (const std::string& each : found.obstacles) {
-            all.push_back({"takeover", resource, each,
-                           "Install or correct that there; lockstepd checks again by itself"});
+        for (const obstacle& each : found.obstacles) {
+            all.push_back(
+                {"takeover", resource, each.text,
+                 each.is_slow_check
+                     ? "Look for a high load or a slow disk there; lockstepd checks again by itself"
+                     : "Install or correct that there; lockstepd checks again by itself"});
         }
     }
     return all;

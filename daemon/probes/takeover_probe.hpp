@@ -31,9 +31,13 @@ public:
     std::vector<supervision::fault> faults() const;
 
 private:
+    struct obstacle {
+        std::string text;
+        bool is_slow_check = false; // nothing is known to be missing
+    };
     struct finding {
         std::vector<promoter::service_step> steps;
-        std::vector<std::string> obstacles;
+        std::vector<obstacle> obstacles;
         arbiter::instant due_at = 0;
     };
     struct running_check {
@@ -46,7 +50,7 @@ private:
     std::span<const promoter::service_step> steps_of(const daemon::local_resource& resource) const;
     const daemon::local_resource* next_due() const;
     void go_on();
-    void note(const std::string& obstacle);
+    void note(const std::string& reason, bool is_slow_check = false);
     void end_check();
     arbiter::instant now() const { return resources_.node().ports.now(); }
 

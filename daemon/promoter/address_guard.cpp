@@ -7,6 +7,7 @@
 #include <csignal>
 #include <utility>
 
+#include "daemon/promoter/address_claims.hpp"
 #include "daemon/promoter/step_program.hpp"
 #include "kernel/control/protocol/runtime_directory.hpp"
 
@@ -22,14 +23,22 @@ bool has_lease(const service_address& address) {
 
 address_guard::address_guard(qb_loop_t* loop, const service_address& address,
                              std::function<void(const std::string&)> log)
-    : address_(address), log_(std::move(log)),
-      lock_file_(control::runtime_directory().root() + "/address-" + address.address),
+    : address_(address), log_(std::move(log)), lock_file_(claim_file(address.address)),
       starter_(loop), check_(loop, [this] { keep_running(); }) {
-    lock(); // at a takeover, /run may have no inode left
+    (void)claim(); // at a takeover, /run may have no inode left
+}
+
+result<> address_guard::claim() {
+    if (!is_claimed_ && !address_.is_of_node) {
+        is_claimed_ = is_claimed(address_.address) || is_absent(address_.address);
+    }
+    lock();
+    return is_claimed_ ? result<>{} : check_owner(address_);
 }
 
 int address_guard::lock() const {
-    if (struct stat status{}; ::fstat(lock_.get(), &status) != 0 || status.st_nlink == 0) {
+    if (struct stat status{};
+        is_claimed_ && (::fstat(lock_.get(), &status) != 0 || status.st_nlink == 0)) {
         lock_.reset(::open(lock_file_.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0600));
     }
     return lock_.get();

@@ -21,6 +21,8 @@ public:
     address_guard(qb_loop_t* loop, const service_address& address,
                   std::function<void(const std::string&)> log);
 
+    // Fails while a node has the address for itself: see address_claims.hpp.
+    result<> claim();
     // Also replaces a program that dies or hangs, until stop().
     void start(std::function<void(const step_end&)> started);
     void forget_caller() { started_ = nullptr; }
@@ -43,6 +45,7 @@ private:
     const std::string lock_file_;
     // It stays open, so that the guard also works while the daemon lacks descriptors.
     mutable owned_fd lock_;
+    bool is_claimed_ = false; // only then may the file be created
     std::function<void(const step_end&)> started_;
     program_slot starter_;
     daemon::loop_timer check_;

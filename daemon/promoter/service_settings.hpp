@@ -68,7 +68,8 @@ struct service_address {
     std::string address;
     unsigned prefix = 0;
     std::string interface;
-    bool is_leased = false; // see address_guard.hpp
+    bool is_leased = false;  // see address_guard.hpp
+    bool is_of_node = false; // corosync uses it, so the step must not run
 
     bool operator==(const service_address&) const = default;
 };

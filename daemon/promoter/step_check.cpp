@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "daemon/process/printable.hpp"
+#include "daemon/promoter/address_claims.hpp"
 #include "daemon/promoter/step_program.hpp"
 
 namespace lockstep::promoter {
@@ -96,11 +97,20 @@ bool step_check::may_need_data(const program_slot::program_end& end) const {
 
 std::string step_check::obstacle(const std::optional<program_slot::program_end>& end) const {
     if (step_.address) {
+        if (const result<> usable = check_owner(*step_.address).and_then([this] {
+                return check_interface(*step_.address);
+            });
+            !usable) {
+            return usable.error().what;
+        }
         const std::string agent = program_for(step_, verb::start, false).words.front();
         return ::access(agent.c_str(), X_OK) == 0 ? "" : "there is no agent " + agent;
     }
     if (!end) {
         return {};
+    }
+    if (end->how.too_late) {
+        return fmt::format("its check has not ended within {} s", check_limit.count());
     }
     const bool has_passed = end->how.exit_code == 0;
     if (const auto* const mount = std::get_if<mount_step>(&step_.what)) {

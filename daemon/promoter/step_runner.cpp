@@ -58,6 +58,11 @@ void step_runner::run(verb what, bool is_probe) {
 void step_runner::attempt() {
     if (guard_) {
         guard_->forget_caller();
+        if (const result<> claimed = guard_->claim(); !claimed) {
+            finish(what_ == verb::stop ? step_end{kind::done, {}}
+                                       : step_end{kind::impossible, claimed.error().what});
+            return;
+        }
     }
     if (what_ == verb::stop) {
         main_processes_.stop();

@@ -218,6 +218,20 @@ def a_whole_chain_goes_up_and_down(bench):
     equal(bench.asked()[2:], ["stop database.service", "links stop"])
 
 
+def an_address_that_the_node_had_before_the_step_stays(bench):
+    run("ip", "link", "add", "eth0", "up", "type", "veth", "peer", "name", "eth1")
+    bench.cleanup.callback(run, "ip", "link", "delete", "eth0")
+    run("ip", "link", "set", "eth1", "up")
+    for address in "192.0.2.12/24", "2001:db8::12/64":
+        run("ip", "address", "add", address, "dev", "eth0")
+        chain = bench.chain(f"address {address} eth0;")
+        equal(chain.ask("stop"), "stopped")
+        within(address, run("ip", "address"))
+        within("the node has this address for itself", chain.ask("start 0"))
+        equal(chain.ask("stop"), "stopped")
+        within(address, run("ip", "address"))
+
+
 def a_restarted_daemon_starts_and_stops_nothing_twice(bench):
     device, data = bench.disk(), f"{bench.path}/data"
     text = (f"mount {device} {data} ext4; unit a; unit b; "
@@ -559,6 +573,7 @@ TESTS = [a_whole_chain_goes_up_and_down, a_restarted_daemon_starts_and_stops_not
          a_sync_reaches_a_file_system_that_was_unmounted_lazily,
          a_process_with_only_a_socket_or_a_mapping_is_a_user,
          a_bind_mount_is_restarted_without_its_source, a_covered_mount_fails_and_is_mounted_again_on_top,
+         an_address_that_the_node_had_before_the_step_stays,
          an_image_file_is_mounted_and_recognized, a_lack_of_descriptors_is_no_failure_of_the_services,
          control_characters_of_a_service_are_replaced]
 

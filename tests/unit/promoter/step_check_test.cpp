@@ -60,6 +60,15 @@ void what_lies_on_the_replicated_file_system_is_not_missed(void**) {
     finds(mount + "ocf heartbeat:symlink { target /no/data/file; }", "");
 }
 
+void a_slow_check_is_not_a_missing_installation(void**) {
+    program_slot::program_end slow;
+    slow.how.too_late = true;
+    for (const auto& step : {service_step{agent_step{"heartbeat", "Dummy", "d", {}}, "ocf", {}},
+                             service_step{command_step{"true", "true", "true"}, "command", {}}}) {
+        contains(step_check(step, {}).obstacle(slow), "its check has not ended within 30 s");
+    }
+}
+
 void pacemakers_resources_are_checked_alike(void**) {
     using parameters = std::map<std::string, std::string>;
     const auto of = [](const std::vector<pacemaker_primitive>& service) {
@@ -79,6 +88,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_missing_program_agent_or_file_system_is_named),
         cmocka_unit_test(what_lies_on_the_replicated_file_system_is_not_missed),
+        cmocka_unit_test(a_slow_check_is_not_a_missing_installation),
         cmocka_unit_test(pacemakers_resources_are_checked_alike),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
