@@ -47,18 +47,16 @@ bool forbids(const cib::location& constraint, const std::string& node) {
         return is_never(constraint.score) &&
                ::strcasecmp(constraint.node.c_str(), node.c_str()) == 0;
     }
-    return std::any_of(
-        constraint.rules.begin(), constraint.rules.end(), [&](const cib::rule& each) {
-            return is_never(each.score) && !is_promoted_role(each.role) &&
-                   !each.expressions.empty() &&
-                   std::any_of(
-                       each.expressions.begin(), each.expressions.end(),
-                       [&](const cib::expression& part) {
-                           const bool same = ::strcasecmp(part.value.c_str(), node.c_str()) == 0;
-                           return part.attribute == "#uname" &&
-                                  (part.operation == "eq" ? same : part.operation == "ne" && !same);
-                       });
-        });
+    const auto matches = [&node](const cib::expression& part) {
+        const bool same = ::strcasecmp(part.value.c_str(), node.c_str()) == 0;
+        return part.attribute == "#uname" &&
+               (part.operation == "eq" ? same : part.operation == "ne" && !same);
+    };
+    return std::ranges::any_of(constraint.rules, [&](const cib::rule& each) {
+        return is_never(each.score) && !is_promoted_role(each.role) && !each.expressions.empty() &&
+               (each.any ? std::ranges::any_of(each.expressions, matches)
+                         : !each.has_more && std::ranges::all_of(each.expressions, matches));
+    });
 }
 
 class clone_check {

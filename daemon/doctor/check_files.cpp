@@ -28,9 +28,9 @@ void check_files(const setup& all, findings& into) {
 }
 
 void examine(const setup& all, findings& into) {
-    for (const auto check :
-         {check_names, check_fencing, check_devices, check_quorum, check_times, check_clones,
-          check_users, check_files, check_units, check_mounts, check_mesh_options, check_start}) {
+    for (const auto check : {check_names, check_fencing, check_devices, check_quorum, check_times,
+                             check_clones, check_users, check_files, check_units, check_mounts,
+                             check_addresses, check_mesh_options, check_start}) {
         check(all, into);
     }
 }

@@ -25,8 +25,12 @@ void check_users(const setup& all, findings& into);
 void check_files(const setup& all, findings& into);
 // Services that are named so that nobody can see whether they run.
 void check_units(const setup& all, findings& into);
-// Mount steps that name another resource's device, or whose directories cover each other.
+// Mount steps with a wrong device, or whose directories cover each other or the system's files.
 void check_mounts(const setup& all, findings& into);
+// Service addresses that no host can have, or that the files give to a node or another service.
+void check_addresses(const setup& all, findings& into);
+// The same for one step, which need not be among those of `all`.
+result<> check_address(const setup& all, const address_step& step);
 // Options that the engine of a mesh refuses.
 void check_mesh_options(const setup& all, findings& into);
 

@@ -43,6 +43,16 @@ struct service_mount {
     std::string device;
     std::string directory;
     std::set<std::string> follows{}; // the resources that it is `with`, also through others
+    std::string backing_of{};        // the resource that has this device as a disk on this host
+};
+
+struct address_step {
+    std::string where;
+    std::string resource;
+    std::string address;
+    unsigned prefix = 0;
+    std::string interface;
+    std::optional<error> local_problem{}; // with the addresses and interfaces of this host
 };
 
 struct setup {
@@ -61,6 +71,7 @@ struct setup {
     std::vector<idle_unit> idle_units;
     std::vector<boot_unit> boot_units;
     std::vector<service_mount> mounts; // those of a resource are in the order of their start
+    std::vector<address_step> addresses;
     bool drbd_service_is_disabled = false;
 };
 

@@ -33,6 +33,7 @@
 #include "daemon/lockstep/this_host.hpp"
 #include "daemon/mounts/mount_table.hpp"
 #include "daemon/process/run_to_end.hpp"
+#include "daemon/promoter/address_claims.hpp"
 #include "daemon/promoter/collective_unit.hpp"
 #include "daemon/resources/resource_policy.hpp"
 #include "daemon/settings/secrets.hpp"
@@ -62,6 +63,7 @@ public:
         read_pacemaker();
         read_record();
         note_units();
+        note_addresses();
         check_lvm_filter(made_, into_);
         if (is_root_on_that_host()) {
             check_this_host(made_.drbd, into_);
@@ -330,16 +332,71 @@ private:
         }
     }
 
-    static std::string systemctl(std::vector<std::string> words) {
-        words.insert(words.begin(), "systemctl");
-        const auto told = run_to_end({words, {}, {}, std::chrono::seconds(10)});
-        return told.good() ? told.output : "";
+    // "is-enabled" misses the units that a generator or another unit pulls in. None: systemd has
+    // not answered. It is then not asked again, as each question may take the whole limit.
+    std::optional<bool> starts_at_boot(const std::string& unit) {
+        if (is_systemd_silent_) {
+            return std::nullopt;
+        }
+        const auto told = run_to_end(
+            {{"systemctl", "list-dependencies", "--reverse", "--all", "--plain", "--", unit},
+             {},
+             {},
+             std::chrono::seconds(10)});
+        if (told.good()) {
+            return told.output.find(" multi-user.target\n") != std::string::npos;
+        }
+        is_systemd_silent_ = told.end.too_late;
+        if (!is_missing("/run/systemd/system")) {
+            into_.warning(
+                unit,
+                fmt::format("systemd did not answer ({}), so it is unknown what starts at boot",
+                            told.end.text()),
+                "repeat lockstep doctor when systemctl answers");
+        }
+        return std::nullopt;
     }
 
-    // "is-enabled" misses the units that a generator or another unit pulls in.
-    static bool starts_at_boot(const std::string& unit) {
-        return systemctl({"list-dependencies", "--reverse", "--all", "--plain", "--", unit})
-                   .find(" multi-user.target\n") != std::string::npos;
+    // Empty: no resource has that device as a disk on this host.
+    std::string resource_backed_by(const std::string& device) const {
+        const auto is_it = [&device](const std::optional<std::string>& disk) {
+            return disk && disk->starts_with('/') &&
+                   mounts::real_path(*disk) == mounts::real_path(device);
+        };
+        for (const auto& each : made_.drbd.resources) {
+            if (each->me != nullptr &&
+                std::ranges::any_of(each->me->volumes, [&](const config::volume& volume) {
+                    return is_it(volume.disk) || is_it(volume.meta_disk);
+                })) {
+                return each->name;
+            }
+        }
+        return {};
+    }
+
+    // Any node may have the address for itself, but only some need the interface.
+    void note_addresses() {
+        for (const auto& [name, policy] : policies_.named()) {
+            const config::resource* const resource = made_.drbd.find_resource(name);
+            const bool may_run_here =
+                resource != nullptr && resource->me != nullptr && !policy.excludes(made_.host) &&
+                !std::ranges::all_of(resource->me->volumes, &config::volume::diskless);
+            for (const promoter::service_step& step : policy.services) {
+                if (!step.address) {
+                    continue;
+                }
+                const promoter::service_address& it = *step.address;
+                made_.addresses.push_back({step.where, name, it.address, it.prefix, it.interface});
+                if (!is_root_on_that_host()) {
+                    continue;
+                }
+                if (const result<> usable = promoter::check_owner(it).and_then(
+                        [&] { return may_run_here ? promoter::check_interface(it) : result<>{}; });
+                    !usable) {
+                    made_.addresses.back().local_problem = usable.error();
+                }
+            }
+        }
     }
 
     std::set<std::string> followed_by(const std::string& resource) const {
@@ -357,9 +414,9 @@ private:
     // What systemd says of the units that are named as services.
     void note_units() {
         made_.drbd_service_is_disabled =
-            !is_missing("/run/systemd/system") && !starts_at_boot("drbd") &&
-            std::ranges::any_of(made_.by_lockstepd, [](const std::string& resource) {
-                return !starts_at_boot("drbd@" + resource);
+            !is_missing("/run/systemd/system") && starts_at_boot("drbd") == false &&
+            std::ranges::any_of(made_.by_lockstepd, [this](const std::string& resource) {
+                return starts_at_boot("drbd@" + resource) == false;
             });
         for (const auto& each : made_.drbd.resources) {
             for (const promoter::service_step& step : policies_.of(each->name).services) {
@@ -367,9 +424,9 @@ private:
                     note_unit(step.where, unit->unit, false);
                 } else if (const auto* const mount =
                                std::get_if<promoter::mount_step>(&step.what)) {
-                    made_.mounts.push_back({step.where, each->name, mount->device,
-                                            mounts::real_path(mount->directory),
-                                            followed_by(each->name)});
+                    made_.mounts.push_back(
+                        {step.where, each->name, mount->device, mounts::real_path(mount->directory),
+                         followed_by(each->name), resource_backed_by(mount->device)});
                 } else {
                     note_boot_units(step);
                 }
@@ -388,7 +445,7 @@ private:
     // The earlier units of the agent are helpers, which it restarts.
     void note_boot_units(const promoter::service_step& step) {
         if (const auto units = promoter::units_of({&step, 1});
-            !units.empty() && starts_at_boot(units.back())) {
+            !units.empty() && starts_at_boot(units.back()) == true) {
             made_.boot_units.push_back({step.where, units.back()});
         }
     }
@@ -397,7 +454,7 @@ private:
         constexpr std::chrono::seconds answers_within{10};
         const auto told = run_to_end({promoter::question_about(name), {}, {}, answers_within});
         const auto collective = promoter::parse_collective_unit(told.output);
-        if (starts_at_boot(name)) {
+        if (starts_at_boot(name) == true) {
             made_.boot_units.push_back({where, name});
         }
         if (collective.runs_nothing) {
@@ -448,6 +505,7 @@ private:
     doctor::setup made_;
     std::string settings_text_;
     policies policies_;
+    bool is_systemd_silent_ = false;
     std::set<std::string> secret_files_;
     std::set<std::string> unused_secrets_;             // their places
     std::map<std::string, std::string> policy_places_; // by resource

@@ -149,6 +149,17 @@ WRONG = [
     ("lockstep", "^", "resource r0 { prefer alpha\nexclude beta; }", "warning", "missing ;"),
     ("lockstep", "^", 'handlers { notify command "curl -u me:hunter2 x"; }', "warning", "chmod 600"),
     ("lockstep", "^", "promotion self;", "error", "lockstep:1"),
+    *(("lockstep", "^", f"resource r0 {{ services {{ {step}; }} }}", "error", "lockstep:1", saying) for step, saying in (
+        ("address 192.0.2.2/24 eth0", "the address of node beta"),
+        ("address 192.0.2.0/24 eth0", "the address of its network"),
+        ("address 192.0.2.127/25 eth0", "the broadcast address"),
+        ("address 2001:db8::/64 eth0", "the address of its network"),
+        ("address ff02::1/64 eth0", "a multicast"),
+        ("address 127.0.0.2/8 lo", "loopback"),
+        ("mount /dev/sdb1 /srv ext4", "backing disk of resource r0"),
+        ("mount /dev/drbd/by-res/r1/0 /srv ext4", "none of its devices"),
+        ("mount /dev/drbd0 /var/lib ext4", "would hide files"),
+        ("mount /dev/drbd0 /etc/ ext4", "would hide files"))),
 ]
 
 
@@ -261,6 +272,37 @@ def mounts_that_cover_each_other_are_named(case):
     assert "lies within" not in said and "lockstep:" not in said, said
     case.fresh().change("lockstep", "^", services("r0", "/srv/data").replace("drbd0", "drbd1"))
     case.finds("error", "lockstep:1: ", "mounts /dev/drbd1, which is none of its devices", "drbdadm sh-dev r0")
+
+
+def ordinary_steps_are_no_alarm(case):
+    steps = ("mount /dev/drbd/by-res/r0/0 /var/lib/mysql ext4; mount /dev/drbd/by-disk/sdb1 /home ext4; "
+             "address 198.51.100.0/31 eth0; address 203.0.113.255/32 eth0; address 2001:db8::ffff/112 eth0;")
+    said = case.fresh().change("lockstep", "^", f"resource r0 {{ services {{ {steps} }} }}").examine().stdout
+    assert "0 errors, 0 warnings" in said, said
+
+
+def the_rule_that_keeps_a_clone_on_its_hosts_is_no_alarm(case):
+    rule = "".join(f'<expression id="not-{each}" attribute="#uname" operation="ne" value="{each}"/>'
+                   for each in NODES["two-nodes"])
+    case.fresh("three-nodes").change(
+        "pacemaker", "<rsc_location id=.ms_r0-not.*?</rsc_location>",
+        f'<rsc_location id="with-disks" rsc="ms_r0"><rule id="rule" score="-INFINITY">{rule}</rule></rsc_location>')
+    said = case.examine().stdout
+    assert "0 errors, 0 warnings" in said, said
+    said = case.change("pacemaker", 'id="rule"', 'id="rule" boolean-op="or"').examine().stdout
+    assert "keeps resource r0 off alpha" in said, said
+
+
+def a_systemd_that_does_not_answer_is_named(case):
+    run("mount", "-t", "tmpfs", "tmpfs", "/run")
+    os.makedirs("/run/systemd/system")
+    _program("systemctl", "echo Connection timed out >&2; exit 1")
+    try:
+        said = case.fresh().change("lockstep", "^", "common { promotion self; }").examine().stdout
+    finally:
+        os.unlink(f"{ROOM}/programs/systemctl")
+        run("umount", "/run")
+    assert "systemd did not answer" in said and "is disabled" not in said, said
 
 
 def a_file_that_corosync_refuses_is_an_error(case):
