@@ -34,6 +34,7 @@ install(TARGETS lockstepd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 set(own ${CMAKE_BINARY_DIR}/rooms/lockstep/daemon/lockstep)
 file(MAKE_DIRECTORY ${own})
 foreach(header add_command add_plan lvm_filter node_tasks apply_command apply_here drain_command handler_commands move_commands setup_command status_view
+        apply_engines apply_steps disk_trial new_addresses service_wait
         this_host this_pacemaker this_setup version_text)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/lockstep/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()
@@ -50,6 +51,8 @@ if(LOCKSTEP_CORE)
   return()
 endif()
 add_executable(lockstep-setup lockstep/setup_command.cpp lockstep/setup_main.cpp lockstep/this_pacemaker.cpp
+               lockstep/apply_engines.cpp lockstep/apply_steps.cpp lockstep/disk_trial.cpp lockstep/new_addresses.cpp
+               lockstep/service_wait.cpp
                lockstep/this_setup.cpp lockstep/this_host.cpp lockstep/apply_command.cpp lockstep/apply_here.cpp
                lockstep/version_text.cpp lockstep/add_command.cpp lockstep/add_plan.cpp lockstep/node_tasks.cpp
                lockstep/lvm_filter.cpp)

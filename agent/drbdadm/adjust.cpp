@@ -4,8 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "agent/config/reader.hpp"
-#include "agent/config/resolve.hpp"
 #include "agent/config/unsupported.hpp"
 #include "agent/drbdadm/actions.hpp"
 #include "agent/drbdadm/difference.hpp"
@@ -50,24 +48,6 @@ result<std::string> shown_text(const session& run, const config::resource& owner
     return outcome.code == 0 ? outcome.captured_output : std::string{};
 }
 
-// With me and peer set.
-result<std::shared_ptr<config::document>> read_shown(const std::string& what,
-                                                     const std::string& text) {
-    config::diagnostics found;
-    std::shared_ptr<config::document> doc =
-        config::parse_show("drbdsetup show " + what, text, found);
-    if (!found.valid()) {
-        return fail(fmt::format("the engine's answer cannot be read, nothing is changed\n{}",
-                                found.text()));
-    }
-    const config::node_identity nobody{{}, [](const config::socket_address&) { return false; }};
-    config::select_hosts(*doc, nobody, found);
-    for (const auto& one : doc->resources) {
-        config::select_peer(*one, std::nullopt, false, found);
-    }
-    return doc;
-}
-
 // The resource as the engine has it; the document lacks it if it has none. A process for each of
 // many is slow, and nothing is changed before all are compared: one answer does for all, unless an
 // engine is missing from it.
@@ -77,14 +57,14 @@ result<std::shared_ptr<config::document>> running(session& run, const config::re
         config::resource all;
         all.name = "all";
         if (const run_outcome said = show(run, all); said.code == 0 && !said.timed_out) {
-            run.all_running = read_shown(all.name, said.captured_output).value_or(nullptr);
+            run.all_running = read_running(all.name, said.captured_output).value_or(nullptr);
         }
     }
     if (run.all_running != nullptr && run.all_running->unusable.empty()) {
         return run.all_running;
     }
     return shown_text(run, owner).and_then([&](const std::string& text) {
-        return read_shown(owner.name, text);
+        return read_running(owner.name, text);
     });
 }
 

@@ -2,7 +2,11 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+
 #include "agent/config/local_address.hpp"
+#include "agent/config/reader.hpp"
+#include "agent/config/resolve.hpp"
 #include "agent/drbdadm/mesh_peers.hpp"
 #include "kernel/options/table.hpp"
 
@@ -160,6 +164,23 @@ bool same_tls(const config::resource& wanted, const config::resource& running) {
 }
 
 } // namespace
+
+result<std::shared_ptr<config::document>> read_running(const std::string& what,
+                                                       const std::string& text) {
+    config::diagnostics found;
+    std::shared_ptr<config::document> doc =
+        config::parse_show("drbdsetup show " + what, text, found);
+    if (!found.valid()) {
+        return fail(fmt::format("the engine's answer cannot be read, nothing is changed\n{}",
+                                found.text()));
+    }
+    const config::node_identity nobody{{}, [](const config::socket_address&) { return false; }};
+    config::select_hosts(*doc, nobody, found);
+    for (const auto& one : doc->resources) {
+        config::select_peer(*one, std::nullopt, false, found);
+    }
+    return doc;
+}
 
 bool resource_difference::nothing() const {
     return !new_resource && !resource_options && !disconnect && !connect && !net_options &&

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "agent/config/tree.hpp"
+#include "kernel/base/error.hpp"
 
 namespace lockstep::drbdadm {
 
@@ -28,6 +29,10 @@ struct resource_difference {
 
     bool nothing() const;
 };
+
+// What `drbdsetup show WHAT` has printed, with me and peer set.
+result<std::shared_ptr<config::document>> read_running(const std::string& what,
+                                                       const std::string& text);
 
 // `wanted` has me, peer and inherited options set; `running` is what `drbdsetup show` said, with me
 // and peer set, or null if the engine has no such resource. Options that are not in the engine's

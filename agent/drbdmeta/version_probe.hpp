@@ -17,4 +17,14 @@ std::optional<std::uint32_t> peer_if_v09(const invocation& call, std::optional<u
 // misses one whose padding is not zero, and one on a disk whose size is no multiple of 4096 bytes.
 bool has_internal_metadata(const std::string& disk);
 
+struct metadata_summary {
+    bool is_v09 = false;
+    std::uint64_t agreed_sectors = 0;     // the size of the device
+    result<std::uint64_t> usable_sectors; // its largest size on these disks
+};
+
+// None if there is no superblock at that place. An engine may use the disks meanwhile.
+std::optional<metadata_summary> summary_of(const std::string& disk, const std::string& meta_disk,
+                                           format::placement where);
+
 } // namespace lockstep::drbdmeta

@@ -8,7 +8,6 @@
 #include <set>
 
 #include "agent/config/reader.hpp"
-#include "daemon/resources/resource_policy.hpp"
 #include "kernel/base/text_file.hpp"
 
 namespace lockstep::apply {
@@ -85,6 +84,14 @@ result<file_set> collect(const root_files& roots) {
         }
     }
     return all;
+}
+
+result<daemon::policies> policies_in(const file_set& files, const std::string& settings_file) {
+    std::error_code ignored; // the path is then used as it is
+    const auto file =
+        files.find(std::filesystem::absolute(settings_file, ignored).lexically_normal());
+    return settings::parse_document(file != files.end() ? file->second.content : "", settings_file)
+        .and_then(daemon::policies::read);
 }
 
 std::vector<std::string> differing_paths(const file_set& one, const file_set& other) {

@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "agent/status/cluster_status.hpp"
+#include "daemon/lockstep/new_addresses.hpp"
 #include "daemon/process/printable.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/recipe/recipe_reader.hpp"
@@ -143,7 +144,8 @@ private:
         if (!network || !text) {
             return tl::unexpected(network ? text.error() : network.error());
         }
-        address_ = network->address;
+        address_ = {"--address", how_.resource, network->address, network->length,
+                    network->interface};
         task().interface = network->interface;
         recipe::values known = {
             {"resource", how_.resource},
@@ -191,9 +193,8 @@ private:
         if (is_for_pacemaker_ && !here_.has_crmsh) {
             return fail("Pacemaker does not run, or crmsh is missing", {}, "apt-get install crmsh");
         }
-        if (std::ranges::count(here_.addresses, address_) != 0) {
-            return fail("this node has that address already", address_,
-                        "the service needs an address of its own");
+        if (auto free = check_new_address(configured_, address_); !free) {
+            return free;
         }
         return check_directory().and_then([this] { return check_existing(); });
     }
@@ -328,7 +329,7 @@ private:
     status::cluster_status cluster_;
     resource_policy policy_;
     bool is_for_pacemaker_ = false;
-    std::string address_;
+    doctor::address_step address_;
     add_plan made_;
 };
 

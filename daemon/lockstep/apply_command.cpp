@@ -4,9 +4,10 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <iostream>
 #include <map>
 #include <random>
+#include <set>
+#include <utility>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -17,8 +18,10 @@
 #include "daemon/apply/collection.hpp"
 #include "daemon/apply/installation.hpp"
 #include "daemon/apply/version_store.hpp"
+#include "daemon/lockstep/service_wait.hpp"
 #include "daemon/lockstep/version_text.hpp"
 #include "daemon/process/printable.hpp"
+#include "daemon/setup/interview.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/local_time.hpp"
 #include "kernel/base/owned_fd.hpp"
@@ -86,7 +89,26 @@ apply::version next_version(const applied_state& state, apply::file_set files) {
 // What several nodes say alike is printed once.
 class findings {
 public:
-    explicit findings(json all) : all_(std::move(all)) {}
+    findings(json all, bool may_shrink) : all_(std::move(all)) {
+        // One node may take for new an address that the service already has on another.
+        std::set<std::string> known;
+        for (const json& said : all_.at("nodes")) {
+            known.merge(said.value("known-addresses", std::set<std::string>()));
+        }
+        for (json& said : all_.at("nodes")) {
+            for (const auto& [address, text] :
+                 said.value("answered-addresses", std::map<std::string, std::string>())) {
+                if (!known.contains(address)) {
+                    said["errors"].push_back(text);
+                }
+            }
+            if (may_shrink && said.value("refuses-only-shrinks", false)) {
+                for (const std::string text : std::exchange(said["refusals"], json())) {
+                    said["warnings"].push_back(text.substr(0, text.find('\n')));
+                }
+            }
+        }
+    }
 
     void print() const {
         for (const auto& [text, nodes] : grouped("difference")) {
@@ -134,17 +156,6 @@ private:
     json all_;
 };
 
-result<> confirm(std::uint64_t number) {
-    fmt::print("Apply this as version {}? [y/N] ", number);
-    std::fflush(stdout);
-    std::string line;
-    if (!std::getline(std::cin, line)) {
-        fmt::print("\n");
-        return fail("nothing was applied, because nobody answered", {}, "add --yes in a script");
-    }
-    return line == "y" || line == "Y" || line == "yes" ? result<>{} : fail("nothing was applied");
-}
-
 result<> report_results(std::uint64_t number, const json& results) {
     std::vector<std::string> done;
     std::string problems;
@@ -160,6 +171,26 @@ result<> report_results(std::uint64_t number, const json& results) {
     return problems.empty() ? result<>{} : fail("some nodes could not complete it:" + problems);
 }
 
+result<> apply_and_verify(const applied_state& state, const apply::version& version,
+                          const std::string& path) {
+    const auto services = apply::policies_in(version.files, state.daemon.at("settings"))
+                              .and_then(service_wait::begin);
+    const auto results =
+        services.and_then([&](const auto&) { return ask_for_json(verb::apply_version, path); });
+    if (!results) {
+        return tl::unexpected(results.error());
+    }
+    return report_results(version.number, *results)
+        .and_then([&] { return services->await(); })
+        .map_error([&version](error why) {
+            why.remedy = version.number == 1
+                             ? "correct the files, and apply them again"
+                             : fmt::format("lockstep apply {} goes back to the version before",
+                                           version.number - 1);
+            return why;
+        });
+}
+
 // The daemon reads the version from this process, so that no copy of the secrets is left behind.
 result<> check_and_apply(const apply_options& how, const applied_state& state,
                          const apply::version& version) {
@@ -173,7 +204,7 @@ result<> check_and_apply(const apply_options& how, const applied_state& state,
     if (!checked) {
         return tl::unexpected(checked.error());
     }
-    const findings found(*checked);
+    const findings found(*checked, how.may_shrink);
     found.print();
     if (found.has("refusals") || (found.has("errors") && !how.is_forced)) {
         return fail("nothing was applied, because of the errors above", {},
@@ -187,9 +218,11 @@ result<> check_and_apply(const apply_options& how, const applied_state& state,
     if (how.is_dry_run) {
         return {};
     }
-    return (how.is_confirmed ? result<>{} : confirm(version.number))
-        .and_then([&] { return ask_for_json(verb::apply_version, path); })
-        .and_then([&](const json& results) { return report_results(version.number, results); });
+    return (how.is_confirmed
+                ? result<>{}
+                : setup::confirm(fmt::format("Apply this as version {}?", version.number),
+                                 "nothing was applied"))
+        .and_then([&] { return apply_and_verify(state, version, path); });
 }
 
 void list_versions(const applied_state& state) {

@@ -12,7 +12,8 @@ struct apply_options {
     std::uint64_t version = 0; // an earlier one; 0: the files of this node
     bool is_dry_run = false;
     bool is_confirmed = false;
-    bool is_forced = false; // in spite of doctor's errors
+    bool is_forced = false; // in spite of the errors that the checks find
+    bool may_shrink = false;
 };
 
 result<> apply_files(const apply_options& how);

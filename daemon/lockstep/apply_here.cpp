@@ -5,7 +5,6 @@
 #include <iostream>
 #include <iterator>
 #include <set>
-#include <sstream>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -18,6 +17,9 @@
 #include "daemon/doctor/checks.hpp"
 #include "daemon/fencing/settings.hpp"
 #include "daemon/handlers/rules.hpp"
+#include "daemon/lockstep/apply_engines.hpp"
+#include "daemon/lockstep/apply_steps.hpp"
+#include "daemon/lockstep/new_addresses.hpp"
 #include "daemon/lockstep/node_tasks.hpp"
 #include "daemon/lockstep/version_text.hpp"
 #include "daemon/process/run_to_end.hpp"
@@ -34,66 +36,6 @@ apply::root_files roots_of(const apply_here_options& how) {
     return {how.files.drbd, how.files.lockstep};
 }
 
-// Without that variable drbdadm would use the last valid version in place of a wrong one.
-finished_program run_drbdadm(const apply_here_options& how, std::vector<std::string> words) {
-    words.insert(words.begin(), {"env", "-u", drbdadm::use_last_valid_variable, how.drbdadm, "-c",
-                                 how.files.drbd});
-    return run_to_end({std::move(words), {}, {}, std::chrono::seconds(150)});
-}
-
-// What `drbdadm adjust` would do to a running resource. A link that was disconnected and a disk
-// that was detached stay so, because an administrator or lockstepd has had a reason.
-struct adjustment {
-    std::string resource;
-    std::set<std::string> commands; // of drbdsetup
-    std::vector<std::string> options;
-    std::string problem;
-
-    bool has_any(std::initializer_list<const char*> names) const {
-        return std::ranges::any_of(names,
-                                   [this](const char* each) { return commands.contains(each); });
-    }
-};
-
-adjustment adjustment_of(const apply_here_options& how, const std::string& resource) {
-    const finished_program planned = run_drbdadm(how, {"--dry-run", "adjust", resource});
-    adjustment made{resource, {}, {}, planned.good() ? "" : planned.end.complaint};
-    std::istringstream lines(planned.output);
-    for (std::string line; std::getline(lines, line);) {
-        std::string program;
-        std::string command;
-        std::istringstream words(line);
-        words >> program >> command;
-        if (program.find("drbdsetup") != std::string::npos) {
-            made.commands.insert(command);
-        }
-    }
-    if (!made.has_any({"detach", "new-minor"}) && made.commands.erase("attach") != 0) {
-        made.commands.erase("resize");
-        made.options.emplace_back("--skip-disk");
-    }
-    if (!made.has_any({"disconnect", "new-peer", "new-path"}) &&
-        made.commands.erase("connect") != 0) {
-        made.options.emplace_back("--skip-net");
-    }
-    return made;
-}
-
-std::vector<adjustment> adjustments(const apply_here_options& how) {
-    std::vector<adjustment> all;
-    std::istringstream names(run_drbdadm(how, {"sh-list-adjustable", "all"}).output);
-    for (std::string name; std::getline(names, name);) {
-        if (!drbdadm::may_be_up(name)) {
-            continue;
-        }
-        if (adjustment made = adjustment_of(how, name);
-            !made.problem.empty() || (!made.commands.empty() && !made.has_any({"new-resource"}))) {
-            all.push_back(std::move(made));
-        }
-    }
-    return all;
-}
-
 class version_check {
 public:
     version_check(const apply_here_options& how, apply::version wanted)
@@ -102,8 +44,10 @@ public:
     std::string run() {
         if (const auto tried = try_files(); !tried) {
             add("refusals", tried.error().text());
-        } else if (check_syntax()) {
-            check_engines();
+        } else if (const auto read =
+                       drbdadm::read_as_handler(how_.files.drbd, drbdadm::node_name());
+                   check_syntax(read)) {
+            check_adjustments(read);
             check_as_doctor();
         }
         return findings_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
@@ -182,8 +126,7 @@ private:
     }
 
     // No option overrides these: the daemon or the handlers could not use the files.
-    bool check_syntax() {
-        const auto read = drbdadm::read_as_handler(how_.files.drbd, drbdadm::node_name());
+    bool check_syntax(const drbdadm::node_configuration& read) {
         for (const config::diagnostic& each : read.found.all()) {
             if (each.severity == config::severity::error) {
                 add("refusals", each.text);
@@ -233,28 +176,41 @@ private:
         }
     }
 
-    void check_engines() {
-        for (const adjustment& each : adjustments(how_)) {
-            if (!each.problem.empty()) {
-                add("refusals", each.problem);
-            } else if (each.has_any({"detach", "del-minor", "down"}) &&
-                       run_drbdadm(how_, {"role", each.resource}).output.starts_with("Primary")) {
-                add("refusals", fmt::format("resource {0} is Primary, and would lose a disk or a "
-                                            "device: first move it away by lockstep evict {0}",
-                                            each.resource));
-            } else {
-                add("actions", fmt::format("{}: would be adjusted ({})", each.resource,
-                                           fmt::join(each.commands, ", ")));
+    // A shrink is among the refusals, so that a lockstep of 0.3.0 refuses it too.
+    void check_adjustments(const drbdadm::node_configuration& read) {
+        const engine_findings found = check_engines(how_, read);
+        for (const auto& [kind, texts] : {std::pair{"actions", &found.actions},
+                                          {"errors", &found.errors},
+                                          {"refusals", &found.refusals}}) {
+            for (const std::string& each : *texts) {
+                add(kind, each);
             }
         }
+        if (found.refusals.empty() && !found.shrinks.empty()) {
+            findings_["refuses-only-shrinks"] = true;
+        }
+        for (const std::string& each : found.shrinks) {
+            add("refusals", each);
+        }
+    }
+
+    policies policies_of(const apply::file_set& files) const {
+        return apply::policies_in(files, how_.files.lockstep).value_or(policies{});
     }
 
     void check_as_doctor() {
         doctor::findings found;
         const doctor::setup all = read_setup(drbdadm::node_name(), checked_files_, found);
         doctor::examine(all, found);
+        check_new_steps(policies_of(apply::installed_files(store_)), policies_of(wanted_.files),
+                        all.drbd, all.host, found);
         for (const doctor::finding& each : found.all()) {
             add(each.severity == doctor::severity::error ? "errors" : "warnings", each.what.text());
+        }
+        const address_survey addresses = survey_addresses(all);
+        findings_["known-addresses"] = addresses.known;
+        for (const auto& [address, why] : addresses.answered) {
+            findings_["answered-addresses"][address] = why.text();
         }
     }
 
@@ -265,20 +221,6 @@ private:
     nlohmann::json findings_ = nlohmann::json::object();
 };
 
-result<> adjust_engines(const apply_here_options& how) {
-    std::string problems;
-    for (const adjustment& each : adjustments(how)) {
-        std::vector<std::string> words = {"adjust"};
-        words.insert(words.end(), each.options.begin(), each.options.end());
-        words.push_back(each.resource);
-        // The output of drbdadm may have the command that failed, with its secrets.
-        if (!run_drbdadm(how, words).good()) {
-            problems += (problems.empty() ? "" : ", ") + each.resource;
-        }
-    }
-    return problems.empty() ? result<>{} : fail("drbdadm adjust has failed for " + problems);
-}
-
 } // namespace
 
 result<> apply_here(const apply_here_options& how) {
@@ -287,7 +229,14 @@ result<> apply_here(const apply_here_options& how) {
         return apply::finish_installation(store, roots_of(how));
     }
     if (how.action == "adjust") {
-        return adjust_engines(how);
+        return adjust_engines(how).map_error([&store](error why) {
+            why.what = without_secrets(why.what, apply::installed_files(store));
+            return why;
+        });
+    }
+    if (how.action == "reconnect") {
+        reconnect_engines();
+        return {};
     }
     if (std::uint64_t id = 0; how.action == "install") {
         return (std::cin >> std::hex >> id) ? apply::install(store, id, roots_of(how))

@@ -13,6 +13,7 @@ struct apply_here_options {
     // install  reads the id of a stored version, and writes its files
     // finish   completes an interrupted installation
     // adjust   gives the running engines the settings of the files
+    // reconnect  connects the links that were given up
     std::string action;
     setup_files files;
     std::string drbdadm = "drbdadm";

@@ -26,6 +26,7 @@
 #include "daemon/lockstep/add_command.hpp"
 #include "daemon/lockstep/apply_command.hpp"
 #include "daemon/lockstep/apply_here.hpp"
+#include "daemon/lockstep/new_addresses.hpp"
 #include "daemon/lockstep/setup_command.hpp"
 #include "daemon/lockstep/this_pacemaker.hpp"
 #include "daemon/lockstep/this_setup.hpp"
@@ -88,14 +89,15 @@ void add_apply(CLI::App& program, apply_arguments& into) {
         ->check(CLI::PositiveNumber);
     apply->add_flag("--dry-run", into.apply.is_dry_run, "shows the plan, and changes nothing");
     apply->add_flag("--yes", into.apply.is_confirmed, "does not ask");
-    apply->add_flag("--force", into.apply.is_forced, "also if doctor finds errors");
+    apply->add_flag("--force", into.apply.is_forced, "also if the checks find errors");
+    apply->add_flag("--allow-shrink", into.apply.may_shrink, "also if a device becomes smaller");
     program.add_subcommand("versions", "lists or compares the applied versions of these files")
         ->add_option("VERSION", into.versions, "shows the change of one, or compares two")
         ->check(CLI::PositiveNumber)
         ->expected(0, 2);
     CLI::App* const here = program.add_subcommand("apply-here", "for lockstepd")->group("");
     here->add_option("ACTION", into.here.action)
-        ->check(CLI::IsMember({"check", "install", "finish", "adjust", "task"}))
+        ->check(CLI::IsMember({"check", "install", "finish", "adjust", "reconnect", "task"}))
         ->required();
     here->add_option("--drbd-conf", into.here.files.drbd);
     here->add_option("--settings", into.here.files.lockstep);
@@ -176,10 +178,25 @@ void print_cluster_health() {
     }
 }
 
+// Only a running lockstepd shows, by its claims, which addresses are new.
+void probe_new_addresses(const doctor::setup& all, doctor::findings& into) {
+    if (all.addresses.empty() || all.host != name_of_this_host()) {
+        return;
+    }
+    drbdmon::cluster_watch watch;
+    watch.ask();
+    if (watch.answer().status) {
+        for (const auto& [address, why] : daemon::survey_addresses(all).answered) {
+            into.error(why.where, why.what, why.remedy);
+        }
+    }
+}
+
 int run_doctor(const doctor_options& how) {
     doctor::findings found;
     const doctor::setup all = daemon::read_setup(how.host, how.files, found);
     doctor::examine(all, found);
+    probe_new_addresses(all, found);
     // Only a running cluster can compare its nodes, and only about its own files.
     if (how.files.lockstep == daemon::setup_files().lockstep && !all.mounts.empty()) {
         for (const error& each : daemon::differing_owners(

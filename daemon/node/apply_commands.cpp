@@ -1,13 +1,14 @@
 #include "daemon/node/apply_commands.hpp"
 
 #include <algorithm>
-#include <filesystem>
+#include <set>
 #include <utility>
 #include <vector>
 
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
+#include "daemon/apply/collection.hpp"
 #include "daemon/log.hpp"
 #include "daemon/resources/what_if.hpp"
 #include "kernel/base/text_file.hpp"
@@ -194,12 +195,7 @@ std::optional<answer> apply_commands::advance_proposal(attempt& it) {
 }
 
 std::optional<policies> apply_commands::policies_in(const apply::version& version) const {
-    std::error_code ignored; // the path is then used as it is
-    const auto file = version.files.find(
-        std::filesystem::absolute(env_.settings.policy_file, ignored).lexically_normal());
-    auto read = settings::parse_document(file != version.files.end() ? file->second.content : "",
-                                         env_.settings.policy_file)
-                    .and_then(policies::read);
+    auto read = apply::policies_in(version.files, env_.settings.policy_file);
     return read ? std::optional(*std::move(read)) : std::nullopt;
 }
 
@@ -246,19 +242,41 @@ std::string apply_commands::with_restarts(const result<std::string>& findings,
                             (findings ? "its output is not valid" : findings.error().text())}}});
     }
     const auto wanted = policies_in(apply::decode_version(bytes).value_or(apply::version{}));
+    std::vector<std::string> restarted;
+    std::set<std::string> undisturbed;
     for (const auto& [name, resource] : resources_.all()) {
         const service_steps& running = resource->control().in_effect();
         service_steps steps = wanted ? wanted->of(name).services : running;
         lease_addresses(steps, resource->terms());
-        if (!resource->control().was_told_to_run() || promoter::are_same(running, steps)) {
+        if (!resource->control().was_told_to_run() || (running.empty() && steps.empty())) {
             continue;
         }
-        all["actions"].push_back(fmt::format(
-            "{}: {}", name,
-            resource->is_in_maintenance() ? "the services would change at their next start"
-            : can_adopt(running, steps) && resource->runs()
-                ? "the services would take their new settings while they run"
-                : "the services would be restarted"));
+        const auto announce = [&all, &of = name](const char* what) {
+            all["actions"].push_back(fmt::format("{}: the services would {}", of, what));
+        };
+        if (promoter::are_same(running, steps)) {
+            undisturbed.insert(name);
+        } else if (resource->is_in_maintenance()) {
+            announce("change at their next start");
+        } else if (can_adopt(running, steps) && resource->runs()) {
+            announce("take their new settings while they run");
+            undisturbed.insert(name);
+        } else {
+            announce(steps.empty() ? "be stopped, because the new files have none"
+                                   : "be restarted");
+            restarted.push_back(name);
+        }
+    }
+    for (std::size_t at = 0; at < restarted.size(); ++at) {
+        const std::string parent = restarted[at];
+        for (const auto& [name, resource] : resources_.all()) {
+            if (std::ranges::count(resource->terms().policy.with, parent) != 0 &&
+                undisturbed.erase(name) != 0) {
+                all["actions"].push_back(fmt::format(
+                    "{}: the services would be restarted, because it is with {}", name, parent));
+                restarted.push_back(name);
+            }
+        }
     }
     return json_text(all);
 }

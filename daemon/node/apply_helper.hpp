@@ -18,8 +18,8 @@ public:
 
     explicit apply_helper(const node_environment& env) : env_(env) {}
 
-    // `action`: check, install, adjust or task. A program that still runs is killed. `ended` is
-    // called by the loop.
+    // `action`: check, install, adjust, reconnect or task. A program that still runs is killed.
+    // `ended` is called by the loop.
     void run(const std::string& action, std::string input, const on_end& ended);
 
 private:

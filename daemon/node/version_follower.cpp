@@ -28,7 +28,7 @@ static std::string some_of(const std::vector<std::string>& paths) {
 version_follower::version_follower(const node_environment& env, local_resources& resources,
                                    group_link& group, std::function<result<>()> reload)
     : env_(env), resources_(resources), book_(resources.node().arbiter.book()), group_(group),
-      reload_(std::move(reload)), store_(env.store.path()), helper_(env),
+      reload_(std::move(reload)), store_(env.store.path()), helper_(env), reconnection_(env),
       tick_(env.loop, [this] { tick(); }) {}
 
 apply::root_files version_follower::roots() const {
@@ -163,6 +163,14 @@ void version_follower::store_version(const apply::message& what) {
 void version_follower::received(const apply::message& what) {
     if (what.what == message_kind::store) {
         store_version(what);
+    } else if (what.what == message_kind::installed) {
+        // Until now that node, which may be this one, had settings that its peers may have refused.
+        reconnection_.run("reconnect", {}, [](const result<std::string>& how) {
+            if (!how) {
+                log_error("the links that were given up cannot be connected: " +
+                          how.error().text());
+            }
+        });
     } else if (what.what == message_kind::want) {
         if (const auto found = store_.load(what.id)) {
             group_.send(apply::message{message_kind::store, what.id, apply::encode(*found)});

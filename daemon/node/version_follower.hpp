@@ -52,6 +52,7 @@ private:
     const std::function<result<>()> reload_;
     const apply::version_store store_;
     apply_helper helper_;
+    apply_helper reconnection_;
 
     std::uint64_t finished_ = 0; // the id of the version whose installation has ended
     std::uint64_t wanted_ = 0;   // the id that this node has asked the others for

@@ -1,5 +1,6 @@
 lockstep_room(daemon/setup
-  SOURCES commissioning.cpp disks.cpp interview.cpp network.cpp plan.cpp plan_files.cpp survey.cpp certificates.cpp keys.cpp
+  SOURCES address_probe.cpp
+          commissioning.cpp disks.cpp interview.cpp network.cpp plan.cpp plan_files.cpp survey.cpp certificates.cpp keys.cpp
   DEPENDS kernel/base kernel/tls agent/config agent/drbdmeta daemon/doctor agent/status daemon/process
   LIBRARIES tl::expected
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json)

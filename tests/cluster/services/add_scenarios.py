@@ -59,6 +59,8 @@ def what_is_in_the_way_is_named_and_nothing_is_changed(it):
     for old, new, saying in (("--recipe", "none", "one of: iscsi, mariadb, nfs, notes"), ("--disk", "/dev/none", "one or two others"),
                              ("--address", "10.9.0.1/24", "give --interface"), ("--address", "10.78.0.100", "192.0.2.10/24"),
                              ("--address", it.beta.address + "/24", "an address of its own"), ("add", "a;b", "letters and digits"),
+                             ("--address", it.gamma.address + "/24", "the address of node gamma"),
+                             ("--address", "10.78.0.1/24", "another host answers"), ("--address", "10.78.0.255/24", "broadcast"),
                              ("--recipe", "iscsi", "apt-get install tgt")):
         words = list(ADD)
         words[words.index(old) + 1] = new
