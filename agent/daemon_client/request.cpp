@@ -21,7 +21,7 @@ struct verb_entry {
     bool needs_node;
 };
 
-constexpr std::array<verb_entry, 39> verbs = {{
+constexpr std::array<verb_entry, 40> verbs = {{
     {verb::status, "status", false, false},
     {verb::log, "log", false, false},
     {verb::reload, "reload", false, false},
@@ -61,6 +61,7 @@ constexpr std::array<verb_entry, 39> verbs = {{
     {verb::check_version, "check-version", false, false},
     {verb::apply_version, "apply-version", false, false},
     {verb::run_task, "run-task", false, false},
+    {verb::begin_shutdown, "begin-shutdown", false, false},
 }};
 
 const verb_entry& entry_of(verb what) {

@@ -60,6 +60,7 @@ enum class verb : std::uint8_t {
     check_version,    // on all nodes; `argument`: the path of an encoded version
     apply_version,    // likewise
     run_task,         // on all nodes; `argument`: the path of a task, see node_tasks.hpp
+    begin_shutdown,   // a leave follows, which cannot be called off
 };
 
 // The answer to current if not. 0: it is, or there is no record.

@@ -40,6 +40,7 @@ struct client_options {
     bool as_json = false;
     bool is_dry_run = false;
     bool is_forced = false;
+    bool is_shutdown = false;
 };
 
 constexpr std::chrono::seconds explained_within{5};
@@ -109,7 +110,7 @@ int exit_code_of(const result<>& done) {
 // down, and would only keep it from leaving in order.
 result<> check_quorum(const request& move, const client_options& how) {
     if (move.what == verb::evict || move.what == verb::rebalance || how.is_forced ||
-        std::getenv("SERVICE_RESULT") != nullptr) {
+        how.is_shutdown || std::getenv("SERVICE_RESULT") != nullptr) {
         return {};
     }
     return daemon::check_quorum_without(move.node).map_error([](error why) {
@@ -132,6 +133,11 @@ int run_move(const request& what, client_options how) {
         return shown ? run(what, how) : exit_code_of(shown);
     }
     const auto began = std::chrono::steady_clock::now();
+    if (how.is_shutdown) {
+        request first;
+        first.what = verb::begin_shutdown;
+        daemon::ask(first, explained_within); // an older daemon refuses it, and leaves all the same
+    }
     if (const auto ready = how.is_forced ? result<>{}
                                          : daemon::await_second_copies(
                                                what, what.what == verb::leave ? limit / 2 : limit);
@@ -255,7 +261,8 @@ int main(int argc, char** argv) try {
         "may-stop", "checks whether a resource keeps its quorum without this node");
     with_resource(may_stop)->required();
     with_force(
-        command(verb::leave, "enters standby and disconnects the replicas, before a shutdown"));
+        command(verb::leave, "enters standby and disconnects the replicas, before a shutdown"))
+        ->add_flag("--shutdown", how.is_shutdown, "starts no service again, even if a stop fails");
     with_node(command(verb::fence, "switches a node off"))->required();
     command(verb::reload, "reads drbd.conf and lockstep.conf again");
     with_votes(

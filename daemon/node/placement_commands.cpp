@@ -182,7 +182,7 @@ void placement_commands::set_leaving(client_number who, verb how) {
     pending_.wait_for(
         who,
         [this, how] { return how == verb::standby ? resources_.is_free() : resources_.has_left(); },
-        [this] { return resources_.cancelled_moves(); });
+        [this] { return resources_.reasons_to_stay(); });
 }
 
 bool placement_commands::can_order(client_number who, node_id node) {

@@ -120,6 +120,10 @@ void request_router::route(client_number who, const request& what, std::optional
     case verb::leave_for_reboot:
     case verb::rejoin:
         return use_.placement.set_leaving(who, what.what);
+    case verb::begin_shutdown:
+        log_notice("this node shuts down, and starts no service from now on");
+        use_.resources.begin_shutdown();
+        return env_.reply(who, {});
     case verb::fence:
         return what.resource.empty() || use_.is_quorate()
                    ? use_.fencing.fence_for(who, *node)

@@ -11,7 +11,9 @@ duty duty_of(const local_situation& now) {
     const bool claimed = now.was_wanted && (now.holds || !now.decided);
     const bool is_placed = !now.resigns && (is_place || (claimed && !is_elsewhere));
     due.want_primary = !is_primary && !now.asked_to_demote && (now.asked_to_promote || is_placed);
-    due.demote = is_primary && now.decided && (now.asked_to_demote || is_elsewhere);
+    // The last node of a cluster has no majority, and must still stop its services in order.
+    due.demote = is_primary && (now.decided ? now.asked_to_demote || is_elsewhere
+                                            : now.asked_to_demote && now.leaves);
     // Cut off from the majority and from the peer it writes nothing any more, and another node may
     // be about to start the same services. With the link it is still the only one.
     const bool is_cut_off = !now.majority && !now.engine_connected;

@@ -18,6 +18,7 @@ struct local_situation {
     bool engine_connected = false;
     bool asked_to_promote = false; // by a person who waits for it
     bool asked_to_demote = false;  // likewise; or the node is about to leave
+    bool leaves = false;           // the node is about to be switched off
     bool resigns = false;          // demoted by a person: the hold is on its way into the record
     bool was_wanted = false;       // as want_primary() was told last
     bool was_served = false;       // its services were to run until now

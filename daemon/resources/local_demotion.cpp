@@ -31,6 +31,22 @@ std::string local_resource::cancelled_move() const {
                : node_.relations.cancelled_partner(*this)->move_.cancellation();
 }
 
+std::string local_resource::reason_to_stay() const {
+    if (!node_.is_shutting_down || !duty_.demote) {
+        return cancelled_move();
+    }
+    if (const auto* const first =
+            waits_for_dependents_ ? node_.relations.stops_first(*this) : nullptr) {
+        return first->reason_to_stay();
+    }
+    // The shutdown also stops the users of a device without services, and a peer may take over
+    // then.
+    const bool awaits_users = terms_.policy.services.empty() && is_automatic() &&
+                              record() != nullptr && engine_->connected;
+    const bool has_failed = could_not_step_down_ || services().state == chain_state::failed;
+    return has_failed && !awaits_users && escalated_ == escalation::none ? trouble_ : "";
+}
+
 // Without services, whoever has the device open is its rightful user, and the move waits for them.
 bool local_resource::is_planned_move() const {
     const placement::rule because = chosen().because;
@@ -112,12 +128,12 @@ void local_resource::stepped_down(const engines::command_end& how) {
     node_.arbiter.steps_down(name(), false);
     const bool was_asked = !demoting_.empty();
     const std::string because = "the engine was not demoted: " + printable_line(how.complaint);
-    if (!was_asked && is_planned_move()) {
-        if (!how.too_late && move_.note_refused_demotion()) {
-            wake_at(demote_again_at_, node_.ports.now() + demotion_repeated_after);
-        } else {
-            cancel_move(because);
-        }
+    if (!was_asked && is_planned_move() && !how.too_late && move_.note_refused_demotion()) {
+        wake_at(demote_again_at_, node_.ports.now() + demotion_repeated_after);
+        return;
+    }
+    if (!was_asked && can_cancel_move()) {
+        cancel_move(because);
         return;
     }
     for (const asker who : std::exchange(demoting_, {})) {

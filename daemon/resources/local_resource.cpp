@@ -102,31 +102,39 @@ std::string local_resource::doubt() const {
                : "";
 }
 
+// A shutdown ends what is left of a failed stop, so the node neither waits nor asks to be fenced.
 bool local_resource::is_free() const {
     const chain_state services = services_.facts().state;
-    return !(engine_ && engine_->primary) &&
-           (services == chain_state::stopped || services == chain_state::unknown);
+    return !is_serving() && (services == chain_state::stopped || services == chain_state::unknown ||
+                             (node_.is_shutting_down && services_.has_failed_stop()));
 }
 
 bool local_resource::has_left() const {
     return is_free() && !(engine_ && engine_->connected);
 }
 
-// The node that is to be primary instead of this one is it, or there is none.
+// The node that is to be primary instead of this one is it, or there is none. If all nodes shut
+// down together, the Primary needs its peers until its services have stopped.
 bool local_resource::is_taken_over() const {
+    const auto& all = node_.reports.of(name());
+    if (std::ranges::any_of(all, [this](const auto& each) {
+            return each.first != node_.self && each.second.primary && !each.second.able;
+        })) {
+        return false;
+    }
     const auto successor = chosen().node;
     if (!successor || *successor == node_.self) {
         return true;
     }
-    const auto& all = node_.reports.of(name());
     const auto reported = all.find(*successor);
     return reported == all.end() || reported->second.primary;
 }
 
 // Pacemaker alone moves its resources, also away from a node that leaves.
 departure local_resource::leaving() const {
+    const bool takes_nothing = is_excluded() || (node_.is_shutting_down && !duty_.serve);
     return is_pacemakers()                                     ? departure::none
-           : node_.leaving == departure::none && is_excluded() ? departure::standby
+           : node_.leaving == departure::none && takes_nothing ? departure::standby
                                                                : node_.leaving;
 }
 
@@ -280,6 +288,7 @@ placement::local_situation local_resource::situation() const {
     now.engine_connected = engine_ && (is_mesh() ? !engine_->lacks_quorum : engine_->connected);
     now.asked_to_promote = !promoting_.empty();
     now.asked_to_demote = !demoting_.empty() || (leaving() != departure::none && !is_kept());
+    now.leaves = leaving() == departure::leaves;
     const auto* const role = node_.arbiter.resource(name());
     now.resigns = role != nullptr && role->resigns_by_hand() && (now.holds || !now.decided);
     now.was_wanted = duty_.want_primary;
@@ -354,7 +363,9 @@ void local_resource::look() {
         trouble_.clear(); // it may stay what it is
         again_at_ = never;
     }
-    if (next.demote && engine_->lacks_quorum) {
+    const bool is_frozen =
+        engine_->lacks_quorum || (!now.majority && !is_mesh() && !engine_->suspended.empty());
+    if (next.demote && is_frozen) {
         node_.arbiter.abandon(name()); // services that wait for the device would never stop
     } else if (next.demote && !could_not_step_down_ && demote_again_at_ == never &&
                !waits_for_dependents_ && is_free_of_services()) {
@@ -408,7 +419,8 @@ void local_resource::serve() {
         services_.end_restart("the resource is leaving this node");
     }
     if (wants_services_) {
-        services_.run(settled_at(), !awaited().empty(), probed_.maintenance);
+        services_.run(settled_at(), node_.is_shutting_down || !awaited().empty(),
+                      probed_.maintenance);
     } else if (!waits_for_dependents_) {
         services_.stop();
     }
@@ -422,7 +434,7 @@ bool local_resource::gives_up_stop() {
         return false;
     }
     waits_for_dependents_ = false;
-    if (is_planned_move()) {
+    if (can_cancel_move()) {
         cancel_move(std::string(dependent->stop_failure()));
         return true;
     }
@@ -453,6 +465,7 @@ void local_resource::services_run() {
 }
 
 void local_resource::services_stopped() {
+    services_.stop_ended(true);
     look();
 }
 
@@ -463,7 +476,10 @@ void local_resource::services_failed(const promoter::chain_failure& how) {
                                                                   : "has failed";
     const std::string because = fmt::format("{} {}: {}", how.step, what, how.reason);
     const std::string for_group = fmt::format("in resource {}, {}", name(), because);
-    if (how.during == promoter::verb::stop && is_planned_move()) {
+    if (how.during == promoter::verb::stop) {
+        services_.stop_ended(false);
+    }
+    if (how.during == promoter::verb::stop && can_cancel_move()) {
         cancel_move(decision().group.empty() ? because : for_group);
         return;
     }
@@ -487,6 +503,9 @@ void local_resource::services_failed(const promoter::chain_failure& how) {
 void local_resource::try_again_later(const std::string& because) {
     const instant now = node_.ports.now();
     backoff_.failed(now);
+    if (node_.is_shutting_down) {
+        backoff_.reset();
+    }
     // Further failures during one pause are consequences of the first, and do not lengthen it.
     if (again_at_ == never) {
         wake_at(again_at_, now + backoff_.next_pause());

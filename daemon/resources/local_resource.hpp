@@ -114,6 +114,8 @@ public:
     std::string doubt() const;
     // Why the services stay here against a request; empty if they do not.
     std::string cancelled_move() const;
+    // The same, or why a node that shuts down has given up its demotion.
+    std::string reason_to_stay() const;
     // The hosts of a mesh that the cluster network does not reach, as bits of mesh_facts.
     std::uint32_t unreachable_hosts() const {
         std::uint32_t bits = 0;
@@ -154,6 +156,7 @@ private:
     placement::duty with_patience(placement::duty due, const placement::local_situation& now);
     bool is_healthy_primary() const { return is_serving() && is_healthy(); }
     bool is_planned_move() const;
+    bool can_cancel_move() const { return is_planned_move() && !node_.is_shutting_down; }
     void follow_planned_move();
     void cancel_move(const std::string& because);
     bool is_giving_up() const;

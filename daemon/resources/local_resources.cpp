@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include <fmt/format.h>
+
 namespace lockstep::daemon {
 
 using arbiter::instant;
@@ -147,8 +149,14 @@ void local_resources::look() {
     node_.ports.changed();
 }
 
+void local_resources::begin_shutdown() {
+    node_.is_shutting_down = true;
+    look();
+}
+
 void local_resources::leave(departure how) {
     node_.leaving = how;
+    node_.is_shutting_down &= how == departure::leaves;
     for (const auto& [name, resource] : all_) {
         if (how == departure::leaves) {
             resource->depart();
@@ -179,12 +187,11 @@ bool local_resources::has_left() const {
     });
 }
 
-std::string local_resources::cancelled_moves() const {
+std::string local_resources::reasons_to_stay() const {
     std::string all;
     for (const auto& [name, resource] : all_) {
-        if (!resource->cancelled_move().empty()) {
-            all += (all.empty() ? "resource " : "\nresource ") + name + ": " +
-                   resource->cancelled_move();
+        if (const std::string why = resource->reason_to_stay(); !why.empty()) {
+            all += fmt::format("{}resource {}: {}", all.empty() ? "" : "\n", name, why);
         } else if (!resource->is_pacemakers() &&
                    (node_.leaving == departure::leaves ? !resource->has_left()
                                                        : !resource->is_free())) {

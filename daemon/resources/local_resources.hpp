@@ -50,6 +50,8 @@ public:
     void look();
 
     void set_detection(std::chrono::nanoseconds detection) { node_.detection = detection; }
+    // The services that run go on until leave(). Any departure but `leaves` ends the shutdown.
+    void begin_shutdown();
     void leave(departure how);
     void forget(asker who);
     void set_loaded_configuration(std::uint64_t id);
@@ -62,7 +64,7 @@ public:
     bool is_free() const;  // all of them are, except those of Pacemaker
     bool has_left() const; // likewise
     // Why resources stay here, once all others have moved (and left their peers, if they are to).
-    std::string cancelled_moves() const;
+    std::string reasons_to_stay() const;
     bool is_serving() const;
     // For the other daemons: what they do not know yet; of a new group all. None: nothing.
     std::optional<arbiter::report> news();

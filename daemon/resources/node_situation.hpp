@@ -55,6 +55,8 @@ struct node_situation {
     std::string name;                     // of this node, as the configuration has it
     std::chrono::nanoseconds detection{}; // within which corosync notices that a node is lost
     departure leaving = departure::none;
+    // Its shutdown cannot be called off, so it starts no service, and cancels no move.
+    bool is_shutting_down = false;
     std::optional<arbiter::instant> majority_lost{}; // since when there is none
     placement::reports reports{};
     cluster_placement plan{arbiter.book(), reports};

@@ -31,6 +31,8 @@ public:
     // The next run() or stop() reaches the services even if nothing has changed.
     void repeat() { told_.reset(); }
     void sync() { services_->sync(); }
+    void stop_ended(bool is_stopped) { has_failed_stop_ = !is_stopped; }
+    bool has_failed_stop() const { return has_failed_stop_; } // and none has succeeded since
 
     // Without a step the owner stops all services while is_down_for_restart(), and then runs them.
     void begin_restart(std::optional<std::size_t> step);
@@ -63,6 +65,7 @@ private:
     std::unique_ptr<services> services_;
     std::optional<order> told_;
     bool are_starts_held_ = false;
+    bool has_failed_stop_ = false;
     restart restart_ = restart::none;
     std::string restart_problem_; // of the last restart
 };

@@ -307,6 +307,9 @@ void daemon_process::leave(daemon::departure how) {
     at_daemon([this, how] {
         standby_ =
             how == daemon::departure::standby || (standby_ && how != daemon::departure::none);
+        if (how == daemon::departure::leaves) {
+            resources_->begin_shutdown(); // as lockstep-leave.service does
+        }
         resources_->leave(how);
     });
 }

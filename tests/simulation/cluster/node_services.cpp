@@ -22,8 +22,16 @@ node_services::~node_services() {
     ++*asked_;
 }
 
+void node_services::hold_starts(bool is_held) {
+    are_starts_held_ = is_held;
+    if (!is_held && state_ == chain_state::waiting) {
+        start(not_before_);
+    }
+}
+
 void node_services::start(arbiter::instant not_before) {
-    if (not_before == arbiter::never) {
+    not_before_ = not_before;
+    if (not_before == arbiter::never || (are_starts_held_ && !programs_.run)) {
         ++*asked_;
         state_ = chain_state::waiting;
         return;

@@ -36,8 +36,8 @@ public:
     void start(arbiter::instant not_before) override;
     void stop() override;
     void pause() override { ++*asked_; }
-    // These worlds have one resource, and nobody restarts it. relations_test.cpp covers both.
-    void hold_starts(bool is_held) override { LOCKSTEP_CHECK(!is_held); }
+    void hold_starts(bool is_held) override;
+    // These worlds have one resource, and nobody restarts it. relations_test.cpp covers that.
     void restart(std::size_t /*step*/) override { start(0); }
     void sync() override;
     promoter::chain_facts facts() const override;
@@ -51,6 +51,8 @@ private:
     service_programs& programs_;
     const calls tell_;
     promoter::chain_state state_ = promoter::chain_state::unknown;
+    bool are_starts_held_ = false;
+    arbiter::instant not_before_ = 0; // of the last start()
     const std::shared_ptr<std::uint64_t> asked_ = std::make_shared<std::uint64_t>(0); // how often
 };
 

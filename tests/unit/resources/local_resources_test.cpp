@@ -288,7 +288,7 @@ void a_standby_whose_demotion_is_refused_keeps_the_services(void**) {
         at.after(second);
     }
     assert_int_equal(at.chain->state, chain_state::starting);
-    assert_true(at.here->cancelled_moves().ends_with("the engine was not demoted: its reason"));
+    assert_true(at.here->reasons_to_stay().ends_with("the engine was not demoted: its reason"));
     at.services_end(chain_state::running);
     at.report_to_itself();
     at.after(1000 * second);
@@ -362,6 +362,84 @@ void a_node_that_leaves_waits_for_its_successor_and_not_for_ever(void**) {
     }
 }
 
+void shut_down(node& at) {
+    at.here->begin_shutdown();
+    at.here->leave(departure::leaves);
+    at.report_to_itself();
+}
+
+void lose_majority(node& at) {
+    at.daemons.crash(2);
+    at.daemons.crash(3);
+    at.settle();
+    at.here->configured({1});
+    at.here->majority_may_differ();
+    at.after(10 * second);
+}
+
+void the_last_node_stops_its_services_and_is_demoted(void**) {
+    node at(true);
+    serve_beside_an_able_peer(at);
+    lose_majority(at);
+    assert_true(at.here->find(name)->wants_services());
+    shut_down(at);
+    assert_int_equal(at.chain->state, chain_state::stopping);
+    at.services_end(chain_state::stopped);
+    at.ends(command::demote);
+}
+
+void a_shutdown_without_a_majority_fails_frozen_writes(void**) {
+    node at(true);
+    serve_beside_an_able_peer(at);
+    at.engine.connected = false;
+    at.engine.suspended = "fencing";
+    lose_majority(at);
+    at.say();
+    assert_true(at.orders.empty());
+    shut_down(at);
+    at.ends(command::demote_with_errors);
+}
+
+void a_node_that_shuts_down_takes_nothing_over_but_keeps_what_runs(void**) {
+    node standby(true);
+    standby.here->begin_shutdown();
+    standby.report_to_itself();
+    assert_false(standby.here->find(name)->report().able);
+    assert_true(standby.orders.empty());
+    node primary(true);
+    serve_beside_an_able_peer(primary);
+    primary.here->begin_shutdown();
+    primary.report_to_itself();
+    assert_true(primary.here->find(name)->wants_services());
+}
+
+void a_failed_stop_during_a_shutdown_ends_in_a_demotion_without_fencing(void**) {
+    node at(true);
+    serve_beside_an_able_peer(at);
+    shut_down(at);
+    at.services_fail(promoter::verb::stop);
+    assert_int_equal(at.chain->state, chain_state::failed);
+    assert_string_equal(at.here->reasons_to_stay().c_str(), "");
+    at.here->find(name)->services_synced({});
+    at.engine.primary = false;
+    at.say();
+    at.ends(command::demote_with_errors);
+    assert_true(at.here->is_free());
+    at.services_fail(promoter::verb::stop);
+    assert_int_equal(at.here->find(name)->escalated(), daemon::escalation::none);
+}
+
+void a_shutdown_does_not_wait_for_a_stop_that_it_may_not_force(void**) {
+    node at;
+    at.is_promoted();
+    at.services_end(chain_state::running);
+    shut_down(at);
+    at.services_fail(promoter::verb::stop);
+    assert_int_equal(at.chain->state, chain_state::failed);
+    assert_string_equal(at.here->reasons_to_stay().c_str(),
+                        "resource data: step could not be stopped: its reason");
+}
+
 void the_address_waits_for_the_report_of_a_node_that_has_rejoined(void**) {
     node at;
     at.engine.separated = at.clock;
@@ -406,6 +484,11 @@ int main() {
         cmocka_unit_test(the_address_waits_for_the_report_of_a_node_that_has_rejoined),
         cmocka_unit_test(an_engine_that_still_sees_its_peer_pings_it_before_it_outdates),
         cmocka_unit_test(a_hung_engine_is_not_outdated_after_the_primary_has_given_up),
+        cmocka_unit_test(the_last_node_stops_its_services_and_is_demoted),
+        cmocka_unit_test(a_shutdown_without_a_majority_fails_frozen_writes),
+        cmocka_unit_test(a_node_that_shuts_down_takes_nothing_over_but_keeps_what_runs),
+        cmocka_unit_test(a_failed_stop_during_a_shutdown_ends_in_a_demotion_without_fencing),
+        cmocka_unit_test(a_shutdown_does_not_wait_for_a_stop_that_it_may_not_force),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
