@@ -38,6 +38,10 @@ bool apply(resource_record& to, const create_resource& by, const circumstances&)
     to.incarnation = by.incarnation;
     to.removed = false;
     to.epoch = 0;
+    if (by.resets_wishes) {
+        to.held = to.moving = false;
+        to.preferred.reset();
+    }
     return true;
 }
 
@@ -210,7 +214,10 @@ std::string text(const change& what) {
     };
     return std::visit(
         overloaded{
-            [](const create_resource& it) { return fmt::format("create {:x}", it.incarnation); },
+            [](const create_resource& it) {
+                return fmt::format("create {:x}{}", it.incarnation,
+                                   it.resets_wishes ? " reset" : "");
+            },
             [](const remove_resource&) { return std::string("remove"); },
             [](const found_set& it) { return fmt::format("first member {}", it.member); },
             [](const leave_set& it) { return fmt::format("leave {}", it.node); },

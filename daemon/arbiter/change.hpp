@@ -15,6 +15,9 @@ namespace lockstep::arbiter {
 // A new resource: nobody is in sync until the first member is named.
 struct create_resource {
     std::uint64_t incarnation = 0;
+    // It does not inherit the hold or the preferred node of a removed resource. Beside an older
+    // daemon the message lacks this field, so all members judge the change as that daemon does.
+    bool resets_wishes = false;
 };
 struct remove_resource {};
 // The first member of an empty set, named by --force or by the initial sync.

@@ -69,9 +69,9 @@ public:
         value = taken == 1;
         good_ &= taken <= 1;
     }
-    void text(std::string& value) {
+    void text(std::string& value, std::size_t bytes_max = name_bytes_max) {
         const auto size = from_.take<std::uint16_t>();
-        good_ &= size <= name_bytes_max;
+        good_ &= size <= bytes_max;
         const auto bytes = good_ ? from_.take_bytes(size) : const_byte_span{};
         value.assign(reinterpret_cast<const char*>(bytes.data()), bytes.size());
     }
@@ -227,6 +227,22 @@ void names(reader& from, std::vector<std::string>& value) {
     from.list([&] { from.text(value.emplace_back()); });
 }
 
+std::size_t trouble_bytes_max(std::uint8_t format) {
+    return format < codec_format_of_reasons ? name_bytes_max : reason_bytes_max;
+}
+
+// The last clause is often a command, which must not be shown in part.
+std::string shortened(const std::string& text, std::size_t bytes_max) {
+    constexpr std::string_view more = " ...";
+    if (text.size() <= bytes_max) {
+        return text;
+    }
+    const std::size_t room = bytes_max - more.size();
+    const std::size_t clause = text.rfind("; ", room);
+    const std::size_t end = clause != std::string::npos ? clause : text.rfind(' ', room);
+    return text.substr(0, std::min(end, room)).append(more);
+}
+
 template <class Codec, class Entry>
 void rule_fields(Codec& with, Entry& value, std::uint8_t format) {
     if (format < codec_format_of_relations) {
@@ -239,6 +255,9 @@ void rule_fields(Codec& with, Entry& value, std::uint8_t format) {
     names(with, value.rules.with);
     names(with, value.rules.apart);
     names(with, value.rules.after);
+    if (format >= codec_format_of_reasons) {
+        with.number(value.pause);
+    }
 }
 
 template <class Codec, class Entry>
@@ -255,7 +274,7 @@ void reports(writer& to, const std::vector<report::entry>& value, std::uint8_t f
     to.list(value, [&](const report::entry& each) {
         report_fields(to, each);
         to.number(static_cast<std::uint8_t>(each.services));
-        to.text(each.trouble.substr(0, name_bytes_max));
+        to.text(shortened(each.trouble, trouble_bytes_max(format)));
         rule_fields(to, each, format);
     });
 }
@@ -266,7 +285,7 @@ void reports(reader& from, std::vector<report::entry>& value, std::uint8_t forma
         std::uint8_t services = 0;
         from.number(services);
         each.services = static_cast<report::service_state>(services);
-        from.text(each.trouble);
+        from.text(each.trouble, trouble_bytes_max(format));
         rule_fields(from, each, format);
         if (each.services > report::service_state::failed) {
             from.refuse();
@@ -277,10 +296,13 @@ void reports(reader& from, std::vector<report::entry>& value, std::uint8_t forma
 // --- one overload for each kind of change and of message ---
 
 template <class Codec, class Value>
-void change_fields(Codec& with, Value& value) {
+void change_fields(Codec& with, Value& value, [[maybe_unused]] std::uint8_t format) {
     using kind = std::remove_const_t<Value>;
     if constexpr (std::is_same_v<kind, create_resource>) {
         with.number(value.incarnation);
+        if (format >= codec_format_of_reasons) {
+            with.flag(value.resets_wishes);
+        }
     } else if constexpr (std::is_same_v<kind, found_set>) {
         with.number(value.member);
     } else if constexpr (std::is_same_v<kind, leave_set> || std::is_same_v<kind, join_set> ||
@@ -372,7 +394,7 @@ void message_fields(Codec& with, Value& value, [[maybe_unused]] std::uint8_t for
         version_fields(with, value.base);
         with.flag(value.cluster);
         with.text(value.resource);
-        alternative(with, value.what, [&](auto& each) { change_fields(with, each); });
+        alternative(with, value.what, [&](auto& each) { change_fields(with, each, format); });
         stage(with, value.is);
         with.number(value.proposer);
     }

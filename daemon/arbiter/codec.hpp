@@ -16,7 +16,7 @@ namespace lockstep::arbiter {
 // The newest that this version writes, and the oldest that it reads. A test builds daemons of a
 // later version, to have both in one cluster.
 #ifndef LOCKSTEP_CODEC_FORMAT
-#define LOCKSTEP_CODEC_FORMAT 4
+#define LOCKSTEP_CODEC_FORMAT 5
 #endif
 constexpr std::uint8_t codec_format = LOCKSTEP_CODEC_FORMAT;
 constexpr std::uint8_t codec_format_oldest = 1;
@@ -29,12 +29,16 @@ constexpr std::uint8_t codec_format_of_quorum_device = 4;
 // It also adds the rules in reports, the change set_configuration, and the messages for
 // notifications, restarts and the distribution of files.
 constexpr std::uint8_t codec_format_of_relations = 4;
+// It adds long reasons and pauses in reports, and create_resource::resets_wishes.
+constexpr std::uint8_t codec_format_of_reasons = 5;
 constexpr std::uint8_t state_format(std::uint8_t of_group = codec_format) {
-    return of_group <= codec_format_of_quorum_device ? 1 : of_group;
+    return of_group <= codec_format_of_reasons ? 1 : of_group;
 }
 // Names of resources, as drbd.conf allows them, and lists: more is not believed.
 constexpr std::size_t name_bytes_max = 127;
 constexpr std::size_t entries_max = 10'000;
+// A longer trouble in a report loses its last clauses; in older formats one over name_bytes_max.
+constexpr std::size_t reason_bytes_max = 1000;
 
 // `format`: one that all who are to read it know; see ledger::format().
 std::vector<std::byte> encode(const message& what, std::uint8_t format = codec_format);

@@ -118,6 +118,8 @@ struct report {
         std::string trouble;    // why it is not able, or else a warning; may be empty
         bool is_pinned = false; // the sender has cancelled a move, and keeps the resource
         placement_rules rules{};
+        // The number of the failure after which the sender waits for its next attempt; 0: none.
+        std::uint32_t pause = 0;
 
         friend bool operator==(const entry&, const entry&) = default;
     };

@@ -69,16 +69,22 @@ void record_commands::create(client_number who, const std::string& resource,
         const auto* const now_is = arbiter_.book().committed_resource(resource);
         return now_is != nullptr && !now_is->removed ? now_is : nullptr;
     };
-    const auto done = [is_there, member] {
+    const bool is_new = is_there() == nullptr;
+    const auto done = [is_there, is_new, member] {
         const auto* const now_is = is_there();
-        return now_is != nullptr && (!member || now_is->in_sync.contains(*member));
+        return now_is != nullptr && !(is_new && now_is->held) &&
+               (!member || now_is->in_sync.contains(*member));
     };
-    // In two steps, if a first member is named.
-    pending_.change_record(who, resource, done, [this, resource, is_there, member] {
-        arbiter_.book().propose(resource,
-                                is_there() != nullptr
-                                    ? arbiter::change(arbiter::found_set{*member})
-                                    : arbiter::change(arbiter::create_resource{random_identity()}));
+    pending_.change_record(who, resource, done, [this, resource, is_there, is_new, member] {
+        const auto* const now_is = is_there();
+        if (now_is == nullptr) {
+            arbiter_.book().propose(resource, arbiter::create_resource{random_identity(), true});
+        } else if (is_new && now_is->held) {
+            // Beside an older daemon it has inherited the hold of a removed resource.
+            arbiter_.book().propose(resource, arbiter::set_held{false});
+        } else if (member) {
+            arbiter_.book().propose(resource, arbiter::found_set{*member});
+        }
     });
 }
 

@@ -98,6 +98,38 @@ void every_message_reads_as_it_was_written(void**) {
     assert_false(std::get<hello>(older.value()).offers_device);
 }
 
+void a_reason_arrives_whole_or_without_its_last_clause(void**) {
+    const auto received = [](const std::string& trouble, std::uint8_t format) {
+        report sent{true, {{}}};
+        sent.resources[0].trouble = trouble;
+        return std::get<report>(decode_message(encode(sent, format)).value()).resources[0].trouble;
+    };
+    const std::string cause =
+        "unit postgresql@15-main.service could not be started: exit code 1: the "
+        "control process exited";
+    const std::string reason = cause + "; see journalctl -u postgresql@15-main.service";
+    assert_true(received(reason, codec_format) == reason);
+    assert_true(received(reason, codec_format_of_reasons - 1) == cause + " ...");
+    assert_int_equal(received(std::string(9000, 'x'), codec_format).size(), reason_bytes_max);
+}
+
+void a_new_resource_inherits_wishes_only_where_an_older_daemon_lets_it(void**) {
+    resource_record removed;
+    removed.removed = removed.held = removed.moving = true;
+    removed.preferred = 2;
+    const auto created = [&removed](std::uint8_t format) {
+        const auto said =
+            decode_message(encode(proposal{{}, false, "data", create_resource{7, true}}, format));
+        return changed(removed, std::get<proposal>(said.value()).what, {1, {1}}).value();
+    };
+    const resource_record fresh = created(codec_format);
+    assert_false(fresh.held || fresh.moving || fresh.preferred);
+    assert_true(created(codec_format_of_reasons - 1) ==
+                changed(removed, create_resource{7}, {1, {1}}));
+    assert_true(created(codec_format_of_reasons - 1).held);
+    assert_int_equal(state_format(), 1);
+}
+
 void every_bit_that_is_changed_is_noticed(void**) {
     const auto good = encode(some_state());
     for (std::size_t i = 0; i < good.size() * 8; ++i) {
@@ -125,8 +157,8 @@ void an_error_says_what_is_wrong(void**) {
     refused(bad, "wrong magic number");
     refused(encode(message(present{1})), "wrong magic number");
     bad = good;
-    written(bad, 5, 5);
-    refused(bad, "format 5, this version knows 1 to 4");
+    written(bad, 5, 6);
+    refused(bad, "format 6, this version knows 1 to 5");
     bad = good;
     written(bad, 20, 0xFF);
     refused(bad, "checksum does not match");
@@ -157,6 +189,8 @@ int main() {
         cmocka_unit_test(every_shorter_or_longer_text_is_refused),
         cmocka_unit_test(an_error_says_what_is_wrong),
         cmocka_unit_test(fields_that_cannot_be_are_refused_behind_a_good_checksum),
+        cmocka_unit_test(a_reason_arrives_whole_or_without_its_last_clause),
+        cmocka_unit_test(a_new_resource_inherits_wishes_only_where_an_older_daemon_lets_it),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
