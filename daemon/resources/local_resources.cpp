@@ -31,6 +31,8 @@ void local_resources::serve_only(const std::set<std::string>& names) {
         const bool is_gone = !names.contains(each.first);
         if (is_gone) {
             node_.arbiter.serve_no_more(each.first);
+            told_.erase(each.first);
+            told_all_ = false; // only a full report takes its entry from the other daemons
         }
         return is_gone;
     });

@@ -440,6 +440,15 @@ void a_shutdown_does_not_wait_for_a_stop_that_it_may_not_force(void**) {
                         "resource data: step could not be stopped: its reason");
 }
 
+void a_replica_that_is_given_up_leaves_the_reports(void**) {
+    node at(true);
+    at.here->received(1, at.here->news().value());
+    assert_true(at.here->node().reports.of(name).contains(1));
+    at.here->serve_only({});
+    at.here->received(1, at.here->news().value());
+    assert_false(at.here->node().reports.of(name).contains(1));
+}
+
 void the_address_waits_for_the_report_of_a_node_that_has_rejoined(void**) {
     node at;
     at.engine.separated = at.clock;
@@ -489,6 +498,7 @@ int main() {
         cmocka_unit_test(a_node_that_shuts_down_takes_nothing_over_but_keeps_what_runs),
         cmocka_unit_test(a_failed_stop_during_a_shutdown_ends_in_a_demotion_without_fencing),
         cmocka_unit_test(a_shutdown_does_not_wait_for_a_stop_that_it_may_not_force),
+        cmocka_unit_test(a_replica_that_is_given_up_leaves_the_reports),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
