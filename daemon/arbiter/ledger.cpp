@@ -577,6 +577,28 @@ bool ledger::would_decide_without(node_id lost, bool is_fenced) const {
     return open() && decisive(state_.cluster, others, then);
 }
 
+bool ledger::would_decide_with(const vote_list& nodes) const {
+    cluster_record then;
+    then.nodes = nodes;
+    return open() && decisive(then, members_, who_);
+}
+
+node_set ledger::members_without_record() const {
+    node_set found;
+    for (const auto& [node, votes] : best_.cluster.nodes) {
+        if (phase_ == phase::minority && members_.contains(node) && !who_.voters.contains(node)) {
+            found.insert(node);
+        }
+    }
+    return found;
+}
+
+bool ledger::is_stuck_adding(node_id node) const {
+    const cluster_record& list = best_.cluster;
+    return members_without_record() == node_set{node} && list.nodes.size() == 2 &&
+           list.before.size() == 1 && list.before.contains(self_);
+}
+
 std::uint8_t ledger::format() const {
     if (!knows_format()) {
         return codec_format_oldest; // somebody has not said yet what he knows
@@ -607,7 +629,7 @@ const resource_record* ledger::committed_resource(const std::string& name) const
 
 bool ledger::settled(const std::string& resource) const {
     if (!open()) {
-        return phase_ == phase::alone || phase_ == phase::minority;
+        return phase_ == phase::alone || (phase_ == phase::minority && !is_restarting());
     }
     return cluster_.committed &&
            (!state_.resources.contains(resource) || committed_resource(resource) != nullptr);

@@ -82,6 +82,13 @@ public:
     node_set off_to_decide() const;
     // Whether the other members of the open view would decide after that node was lost, or fenced.
     bool would_decide_without(node_id lost, bool is_fenced) const;
+    // Whether the members of the open view would decide if these were the voting nodes.
+    bool would_decide_with(const vote_list& nodes) const;
+    // In a minority: the members whose votes do not count, because they have no record.
+    node_set members_without_record() const;
+    // There is no majority only because this node began to add that member as its first partner
+    // before the member had the record. Nothing can have been decided since.
+    bool is_stuck_adding(node_id node) const;
     const quorum_device& device() const { return device_; }
 
     // Proposals are judged: a majority has promised this view.
@@ -136,6 +143,8 @@ private:
 
     void start_over();
     void leave_view(phase next);
+    // This node has a new record to tell, or has asked for a new view.
+    bool is_restarting() const { return founded_ || nonces_.at(self_) != nonce_; }
     bool knows_all() const { return phase_ >= phase::minority; }
     void weigh();
     void judge();

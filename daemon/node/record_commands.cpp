@@ -7,6 +7,34 @@
 
 namespace lockstep::daemon {
 
+static arbiter::vote_list voters_after(const request& what, std::optional<node_id> node,
+                                       arbiter::vote_list nodes) {
+    if (what.what == verb::add_node) {
+        nodes[*node] = what.votes;
+    } else {
+        nodes.erase_if([&](const auto& each) {
+            return each.first == node || std::to_string(each.first) == what.node;
+        });
+    }
+    return nodes;
+}
+
+bool record_commands::prepare(const request& what, std::optional<node_id> node) {
+    arbiter::ledger& book = arbiter_.book();
+    if (what.what != verb::add_node) {
+        return true;
+    }
+    if (book.is_stuck_adding(*node) && book.force_majority()) {
+        log_error(fmt::format("the unfinished addition of {} is withdrawn and repeated; all "
+                              "resources are on hold",
+                              what.node));
+        return false;
+    }
+    const auto* const record = book.committed_cluster();
+    return record == nullptr || record->nodes.contains(*node) ||
+           book.would_decide_with(voters_after(what, node, record->nodes));
+}
+
 void record_commands::change_cluster(client_number who, const request& what,
                                      std::optional<node_id> node) {
     arbiter::ledger& book = arbiter_.book();
@@ -32,15 +60,14 @@ void record_commands::change_cluster(client_number who, const request& what,
         pending_.wait_for(who, [this] { return arbiter_.book().committed_cluster() != nullptr; });
         return;
     }
-    const auto wanted = [what, node](arbiter::vote_list nodes) {
-        if (what.what == verb::add_node) {
-            nodes[*node] = what.votes;
-        } else {
-            nodes.erase_if([&](const auto& each) {
-                return each.first == node || std::to_string(each.first) == what.node;
-            });
-        }
-        return nodes;
+    change_voters(who, what, node);
+}
+
+void record_commands::change_voters(client_number who, const request& what,
+                                    std::optional<node_id> node) {
+    arbiter::ledger& book = arbiter_.book();
+    const auto wanted = [what, node](const arbiter::vote_list& nodes) {
+        return voters_after(what, node, nodes);
     };
     const auto* const record = book.committed_cluster();
     if (record != nullptr && wanted(record->nodes) == record->nodes) {
@@ -52,10 +79,18 @@ void record_commands::change_cluster(client_number who, const request& what,
         return now_is != nullptr && wanted(now_is->nodes) == now_is->nodes &&
                now_is->before.empty();
     };
-    pending_.change_record(who, {}, done, [this, wanted] {
+    const auto refusal = [this, wanted] {
+        const auto* const now_is = arbiter_.book().committed_cluster();
+        return now_is == nullptr || arbiter_.book().would_decide_with(wanted(now_is->nodes))
+                   ? ""
+                   : "the online nodes would have no majority after this change: first start or "
+                     "remove the voting nodes that lockstep status lists as offline";
+    };
+    const auto propose = [this, wanted] {
         arbiter::ledger& now_is = arbiter_.book();
         now_is.propose_cluster(arbiter::set_nodes{wanted(now_is.state().cluster.nodes)});
-    });
+    };
+    pending_.change_record(who, {}, done, propose, refusal);
 }
 
 void record_commands::create(client_number who, const std::string& resource,

@@ -60,6 +60,10 @@ void request_router::asked(client_number who, const request& what) {
                     fmt::format("{} is not in corosync's nodelist, which has{}", what.node, known));
         return;
     }
+    if (!records_.prepare(what, node)) {
+        early_.emplace_back(who, what);
+        return;
+    }
     const std::string refusal =
         refusal_for_pacemaker(use_.resources, use_.supervisor, what,
                               env_.cluster.name_of(node.value_or(env_.cluster.self)));

@@ -89,6 +89,12 @@ std::vector<node_fault> cluster_faults(const cluster_evidence& seen) {
             all.push_back({node, why_absent(node, seen)});
         }
     }
+    for (const node_id each : book.members_without_record()) {
+        all.push_back({each,
+                       {"lockstepd", "", "the node has no record of the cluster, so it cannot vote",
+                        "Start the other voting nodes. If all are online, repeat lockstep add-node "
+                        "for it on the first node"}});
+    }
     for (const auto& [resource, record] : book.state().resources) {
         add_replication_faults(resource, seen, failed, all);
     }

@@ -49,6 +49,38 @@ const resource_record& data_of(group& in, node_id node) {
     return *record;
 }
 
+void a_node_that_was_added_too_early_can_be_added_again(void**) {
+    const set_nodes both{{{1, 1}, {2, 1}}};
+    group nodes(1, 2);
+    nodes.crash(2);
+    nodes.settle();
+    ledger& founder = *nodes.at(1).book;
+    assert_true(founder.found_cluster(cluster_id, 1));
+    nodes.settle();
+    assert_false(founder.would_decide_with(both.nodes));
+    assert_true(founder.propose_cluster(both)); // as release 0.3.0 did
+    nodes.settle();
+    nodes.start(2);
+    nodes.settle();
+    assert_false(founder.open());
+    assert_true(nodes.at(2).book->members_without_record() == node_set{2});
+    assert_false(nodes.at(2).book->is_stuck_adding(2));
+    assert_true(founder.is_stuck_adding(2) && founder.force_majority());
+    assert_false(founder.settled(""));
+    while (nodes.step()) {
+        // No majority has made this change, which the group notices.
+        assert_true(nodes.fault().empty() || nodes.fault().ends_with("are two histories"));
+        nodes.forgive();
+    }
+    assert_true(founder.would_decide_with(both.nodes) && founder.propose_cluster(both));
+    nodes.settle();
+    assert_true(nodes.at(2).book->committed_cluster()->nodes == both.nodes);
+    nodes.crash(2, false); // a voter that loses its state may have decided something
+    nodes.start(2);
+    nodes.settle();
+    assert_false(founder.open() || founder.is_stuck_adding(2));
+}
+
 // `lockstep add-node` proposes its change again for each new version, until the change is complete.
 void a_repeated_proposal_does_not_keep_a_change_of_voters_from_ending(void**) {
     for (std::uint64_t seed = 1; seed <= 50; ++seed) {
@@ -422,6 +454,7 @@ int main() {
         cmocka_unit_test(a_store_that_failed_is_tried_again),
         cmocka_unit_test(what_is_committed_is_one_history_whatever_happens),
         cmocka_unit_test(a_minority_can_be_declared_the_new_cluster),
+        cmocka_unit_test(a_node_that_was_added_too_early_can_be_added_again),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
