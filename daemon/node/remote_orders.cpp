@@ -1,6 +1,7 @@
 #include "daemon/node/remote_orders.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -31,6 +32,22 @@ result<std::size_t> step_called(const std::string& word, const service_steps& st
     return found.front();
 }
 
+using replica_reports = placement::reports::of_nodes;
+
+bool is_served(const replica_reports& reports) {
+    using enum arbiter::report::service_state;
+    return std::ranges::any_of(reports, [](const auto& each) {
+        return each.second.primary && each.second.pause == 0 &&
+               (each.second.services == running || each.second.services == none);
+    });
+}
+
+// Nothing is being tried until the pause of a node has ended.
+bool awaits_attempt(const replica_reports& reports) {
+    return std::ranges::any_of(reports, [](const auto& each) { return each.second.pause != 0; }) &&
+           std::ranges::none_of(reports, [](const auto& each) { return each.second.able; });
+}
+
 } // namespace
 
 void remote_orders::send(const supervision::message& order, std::uint64_t id,
@@ -52,7 +69,10 @@ void remote_orders::send(const supervision::message& order, std::uint64_t id,
 void remote_orders::restart(client_number who, const std::string& resource,
                             const std::string& step) {
     const auto* const record = pending_.record_for(who, resource);
-    if (record != nullptr && !record->primary) {
+    const replica_reports& reports = resources_.node().reports.of(resource);
+    if (record != nullptr && awaits_attempt(reports) && !is_served(reports)) {
+        retry_everywhere(who, resource);
+    } else if (record != nullptr && !record->primary) {
         env_.refuse(
             who, fmt::format("resource {0} runs nowhere: lockstep explain {0} says why", resource));
     } else if (record != nullptr) {
@@ -60,6 +80,31 @@ void remote_orders::restart(client_number who, const std::string& resource,
         send(supervision::restart_order{id, *record->primary, resource, step}, id,
              {who, *record->primary});
     }
+}
+
+void remote_orders::retry_everywhere(client_number who, const std::string& resource) {
+    if (!group_.send(supervision::restart_order{random_identity(), 0, resource, {}})) {
+        env_.refuse(who, "a node is joining or leaving: try again");
+        return;
+    }
+    const placement::reports& all = resources_.node().reports;
+    const auto failure = [this, &all, resource, before = all.of(resource)] {
+        std::string text;
+        for (const auto& [node, said] : all.of(resource)) {
+            if (said.pause == 0) {
+                continue;
+            }
+            if (before.contains(node) && before.at(node).pause == said.pause) {
+                return std::string(); // that attempt has not ended
+            }
+            text += fmt::format("\n  on {}, {}", env_.cluster.name_of(node), said.trouble);
+        }
+        return awaits_attempt(all.of(resource))
+                   ? fmt::format("the restart of {} failed:{}", resource, text)
+                   : "";
+    };
+    pending_.wait_for(
+        who, [&all, resource] { return is_served(all.of(resource)); }, failure);
 }
 
 void remote_orders::reboot(client_number who, node_id node) {
@@ -77,8 +122,16 @@ result<> remote_orders::begin_restart(const supervision::restart_order& what) {
     if (resource->is_in_maintenance()) {
         return fail("it is in maintenance, until lockstep release " + what.resource);
     }
+    if (resource->control().is_restarting() && what.step.empty()) {
+        return {}; // the result of that restart is the answer
+    }
+    if (resource->wants_services() && resource->services().state == promoter::chain_state::failed) {
+        resource->end_pause();
+        resource->restart(std::nullopt);
+        return {};
+    }
     if (!resource->runs() || resource->control().is_restarting()) {
-        return fail("its services do not run now: see lockstep status");
+        return fail("its services are being started or stopped: see lockstep status");
     }
     if (what.step.empty()) {
         resource->restart(std::nullopt);
@@ -97,10 +150,18 @@ result<> remote_orders::begin_restart(const supervision::restart_order& what) {
 }
 
 void remote_orders::received(const supervision::restart_order& what) {
+    if (what.node == 0) {
+        resources_.end_pauses_of_group(what.resource);
+    }
     if (what.node != env_.cluster.self) {
         return;
     }
-    if (const auto begun = begin_restart(what)) {
+    // New limits, or a new daemon, take over services that run all the while.
+    const local_resource* const resource = resources_.find(what.resource);
+    if (resource != nullptr && resource->wants_services() && !resource->is_in_maintenance() &&
+        resource->services().state == promoter::chain_state::looking) {
+        early_.push_back(what);
+    } else if (const auto begun = begin_restart(what)) {
         restarting_[what.id] = what.resource;
     } else {
         group_.send(
@@ -148,6 +209,9 @@ void remote_orders::members_changed(const node_set& members) {
 }
 
 void remote_orders::look() {
+    for (const supervision::restart_order& each : std::exchange(early_, {})) {
+        received(each);
+    }
     std::erase_if(restarting_, [this](const auto& each) {
         const local_resource* const resource = resources_.find(each.second);
         if (resource != nullptr && resource->control().is_restarting()) {

@@ -5,6 +5,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "daemon/node/group_link.hpp"
 #include "daemon/node/pending_requests.hpp"
@@ -36,6 +37,7 @@ private:
     };
 
     void send(const supervision::message& order, std::uint64_t id, waiting_client client);
+    void retry_everywhere(client_number who, const std::string& resource);
     result<> begin_restart(const supervision::restart_order& what);
 
     const node_environment& env_;
@@ -44,6 +46,7 @@ private:
     pending_requests& pending_;
     std::map<std::uint64_t, waiting_client> waiting_;
     std::map<std::uint64_t, std::string> restarting_; // resources of this node, by the order's id
+    std::vector<supervision::restart_order> early_;   // their steps are being probed
     std::unique_ptr<child_process> reboot_;
 };
 

@@ -6,9 +6,11 @@
 #include <ctime>
 #include <utility>
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 
 #include "daemon/probes/network_probe.hpp"
+#include "kernel/base/local_time.hpp"
 
 namespace lockstep::probes {
 
@@ -56,7 +58,7 @@ void resource_watch::examine(const daemon::local_resource& resource,
     if (!resource.failure().empty()) {
         found_.faults.push_back(
             {resource.failure().starts_with("the engine") ? "engine" : "service", resource_,
-             resource.failure(), see_log});
+             resource.failure(), remedy_until(resource.next_attempt())});
     } else if (!resource.doubt().empty()) {
         found_.faults.push_back(
             {"service", resource_, resource.doubt(),
@@ -74,6 +76,21 @@ void resource_watch::examine(const daemon::local_resource& resource,
         ports_.problem(fmt::format("resource {}: {}", resource_, each.reason));
         apply(each);
     }
+}
+
+// The time is computed once, because each change of a fault is logged and sent to all nodes.
+std::string resource_watch::remedy_until(arbiter::instant attempt) {
+    if (attempt == arbiter::never) {
+        return see_log;
+    }
+    if (attempt_.first != attempt) {
+        const arbiter::instant left = attempt - std::min(attempt, ports_.now());
+        attempt_ = {attempt,
+                    std::time(nullptr) + static_cast<std::time_t>(left / supervision::second)};
+    }
+    return fmt::format("See journalctl -u lockstepd there; lockstepd tries again at {:%T}, or at "
+                       "once after lockstep reload there",
+                       local_time(attempt_.second));
 }
 
 void resource_watch::examine_steps(const daemon::local_resource& resource) {

@@ -36,6 +36,7 @@ public:
     bool take_reload_request() { return std::exchange(wants_reload_, false); }
 
 private:
+    std::string remedy_until(arbiter::instant attempt);
     void examine_steps(const daemon::local_resource& resource);
     void examine_interfaces(const daemon::local_resource& resource);
     void examine_settings(const daemon::local_resource& resource);
@@ -57,8 +58,9 @@ private:
     bool is_attaching_ = false;
     arbiter::instant active_at_ = 0;
     arbiter::instant carrier_lost_ = arbiter::never;
-    unsigned mismatches_ = 0;                  // examinations in a row
-    std::map<std::string, unsigned> restarts_; // by step
+    unsigned mismatches_ = 0;                            // examinations in a row
+    std::map<std::string, unsigned> restarts_;           // by step
+    std::pair<arbiter::instant, std::time_t> attempt_{}; // the last one named, on both clocks
     bool wants_reload_ = false;
 };
 

@@ -21,9 +21,11 @@ public:
         running_since_ = 0;
     }
     arbiter::instant next_pause() {
+        ++pauses_;
         return first_pause * (1U << std::min(failures_++, doublings_max));
     }
     void reset() { failures_ = 0; }
+    std::uint32_t pauses() const { return pauses_; }     // since this daemon started
     bool has_run() const { return running_since_ != 0; } // since the last failure
 
 private:
@@ -31,6 +33,7 @@ private:
     static constexpr arbiter::instant runs_well_after = 60 * first_pause;
 
     unsigned failures_ = 0;
+    std::uint32_t pauses_ = 0;
     arbiter::instant running_since_ = 0;
 };
 

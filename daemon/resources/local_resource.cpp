@@ -57,6 +57,7 @@ void local_resource::configure(resource_terms terms) {
     services_.configure(terms_.policy.services);
     node_.plan.set_own_rules(name(), terms_.rules());
     node_.relations.enter(*this);
+    end_pause();
     look();
 }
 
@@ -163,6 +164,7 @@ report::entry local_resource::report() const {
     entry.rank = terms_.policy.rank_of(node_.name);
     entry.rules = terms_.rules();
     entry.is_pinned = move_.is_cancelled() && !decision().group.empty();
+    entry.pause = again_at_ != never ? backoff_.pauses() : 0;
     entry.services = services_.reported_state();
     if (probed_.maintenance && duty_.serve && entry.services != report::service_state::none) {
         entry.services = report::service_state::running; // for all that other nodes may assume
@@ -543,8 +545,21 @@ void local_resource::restart(std::optional<std::size_t> step) {
 void local_resource::renew_services() {
     if (!probed_.maintenance) {
         services_.renew();
+        end_pause(); // the engine has been adjusted since the reload
         look();
     }
+}
+
+void local_resource::end_pause() {
+    if (again_at_ == never) {
+        return;
+    }
+    if (services().state == chain_state::failed && !probed_.maintenance) {
+        services_.renew(); // the attempt must not repeat the steps that were corrected
+    }
+    backoff_.reset();
+    again_at_ = node_.ports.now();
+    timer();
 }
 
 // --- the node leaves ---

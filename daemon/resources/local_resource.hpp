@@ -81,6 +81,8 @@ public:
     void restart(std::optional<std::size_t> step);
     // Makes changed services take effect now, by a restart if that is necessary.
     void renew_services();
+    // The cause of a failure may have been corrected, so the next attempt is made now.
+    void end_pause();
 
     // --- what is known ---
 
@@ -130,6 +132,7 @@ public:
     arbiter::report::entry report() const;
     // From the loss of the link until nobody is served by a former primary that nobody has fenced.
     std::chrono::nanoseconds settling_time() const;
+    arbiter::instant next_attempt() const { return again_at_; } // after a failure()
     arbiter::instant wakes() const;
     arbiter::instant changed_at() const { return changed_at_; } // here, or in another node's report
 

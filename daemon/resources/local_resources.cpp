@@ -169,6 +169,15 @@ void local_resources::leave(departure how) {
     look();
 }
 
+void local_resources::end_pauses_of_group(const std::string& resource) {
+    const std::string group = node_.plan.of(resource).group;
+    for (const auto& [name, each] : all_) {
+        if (name == resource || (!group.empty() && each->decision().group == group)) {
+            each->end_pause();
+        }
+    }
+}
+
 void local_resources::forget(asker who) {
     for (const auto& [name, resource] : all_) {
         resource->forget(who);

@@ -53,6 +53,7 @@ public:
     // The services that run go on until leave(). Any departure but `leaves` ends the shutdown.
     void begin_shutdown();
     void leave(departure how);
+    void end_pauses_of_group(const std::string& resource);
     void forget(asker who);
     void set_loaded_configuration(std::uint64_t id);
     void set_doubts(service_doubts all) { node_.doubts = std::move(all); } // as they were stored

@@ -19,12 +19,32 @@ bool can_adopt(const service_steps& running, const service_steps& wanted) {
 
 service_control::service_control(node_ports& ports, std::string resource, service_steps steps)
     : ports_(ports), resource_(std::move(resource)), configured_(std::move(steps)) {
-    replace();
+    replace(configured_);
 }
 
-void service_control::replace() {
-    services_ = ports_.make_services(resource_, configured_);
-    in_effect_ = configured_;
+// The stop must still name what was started, so a step takes only its limits, and the command that
+// stops it.
+static service_steps with_new_stops(service_steps started, const service_steps& configured) {
+    for (promoter::service_step& each : started) {
+        const auto found = std::ranges::find(configured, each.name, &promoter::service_step::name);
+        if (found == configured.end()) {
+            continue;
+        }
+        each.stop_limit = found->stop_limit;
+        each.monitor_limit = found->monitor_limit;
+        each.kill_users = found->kill_users;
+        auto* const command = std::get_if<promoter::command_step>(&each.what);
+        if (const auto* const wanted = std::get_if<promoter::command_step>(&found->what);
+            command != nullptr && wanted != nullptr) {
+            command->stop = wanted->stop;
+        }
+    }
+    return started;
+}
+
+void service_control::replace(service_steps steps) {
+    in_effect_ = std::move(steps);
+    services_ = ports_.make_services(resource_, in_effect_);
     are_starts_held_ = false;
     told_.reset();
 }
@@ -33,7 +53,7 @@ void service_control::configure(service_steps steps) {
     const bool differ = !promoter::are_same(steps, configured_);
     configured_ = std::move(steps);
     if (in_effect_.empty() && !configured_.empty() && is_free()) {
-        replace();
+        replace(configured_);
     } else if (differ && !is_free()) {
         ports_.note(fmt::format("resource {}: the running services are unchanged: the new "
                                 "settings in lockstep.conf apply at their next start",
@@ -46,7 +66,7 @@ void service_control::renew() {
         return;
     }
     if (can_adopt(in_effect_, configured_) && facts().state == chain_state::running) {
-        replace();
+        replace(configured_);
     } else {
         begin_restart(std::nullopt);
     }
@@ -55,7 +75,7 @@ void service_control::renew() {
 void service_control::run(arbiter::instant not_before, bool is_held, bool is_paused) {
     const order wanted{true, not_before};
     if (told_ != wanted && !promoter::are_same(in_effect_, configured_) && is_free()) {
-        replace();
+        replace(configured_);
     }
     if (std::exchange(are_starts_held_, is_held) != is_held) {
         services_->hold_starts(is_held);
@@ -66,9 +86,16 @@ void service_control::run(arbiter::instant not_before, bool is_held, bool is_pau
 }
 
 void service_control::stop() {
-    if (std::exchange(told_, order{}) != order{}) {
-        services_->stop();
+    if (told_ == order{}) {
+        return;
     }
+    if (has_failed_stop_ && facts().state != chain_state::stopping) {
+        if (auto steps = with_new_stops(in_effect_, configured_); steps != in_effect_) {
+            replace(std::move(steps));
+        }
+    }
+    told_ = order{};
+    services_->stop();
 }
 
 void service_control::begin_restart(std::optional<std::size_t> step) {

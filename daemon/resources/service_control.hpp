@@ -27,6 +27,7 @@ public:
     void renew();
 
     void run(arbiter::instant not_before, bool is_held, bool is_paused);
+    // After a stop has failed, the next one has the configured limits.
     void stop();
     // The next run() or stop() reaches the services even if nothing has changed.
     void repeat() { told_.reset(); }
@@ -56,7 +57,7 @@ private:
         bool operator==(const order&) const = default;
     };
 
-    void replace();
+    void replace(service_steps steps);
 
     node_ports& ports_;
     const std::string resource_;

@@ -115,7 +115,7 @@ struct failover {
 // The node answers with an order_result.
 struct restart_order {
     std::uint64_t id = 0;
-    node_id node = 0;
+    node_id node = 0; // 0: the services are down; all nodes end their pauses, and none answers
     std::string resource;
     std::string step; // empty: all
 };

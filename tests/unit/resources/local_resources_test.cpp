@@ -84,7 +84,8 @@ struct node final : daemon::node_ports, arbiter::test::surroundings {
     }
     std::unique_ptr<daemon::services>
     make_services(const std::string& /*resource*/,
-                  const std::vector<promoter::service_step>& /*steps*/) override {
+                  const std::vector<promoter::service_step>& steps) override {
+        steps_of_chain = steps;
         auto made = std::make_unique<resource_services>();
         chain = made.get();
         return made;
@@ -168,6 +169,7 @@ struct node final : daemon::node_ports, arbiter::test::surroundings {
     std::string last_problem;
     arbiter::engine_facts engine;
     resource_services* chain = nullptr;
+    daemon::service_steps steps_of_chain;
     std::deque<std::pair<engines::command, engines::engine_commands::on_end>> orders;
     std::vector<arbiter::engine_command> due;
     std::unique_ptr<daemon::local_resources> here;
@@ -449,6 +451,38 @@ void a_replica_that_is_given_up_leaves_the_reports(void**) {
     assert_false(at.here->node().reports.of(name).contains(1));
 }
 
+void a_reload_ends_the_pause_and_starts_the_corrected_steps(void**) {
+    node at(true);
+    at.is_promoted();
+    for (int failures = 0; failures < 5; ++failures) {
+        at.after(1000 * second);
+        at.services_fail(promoter::verb::start);
+    }
+    assert_true(at.last_problem.ends_with("tried again in 160 s"));
+    daemon::resource_terms terms = at.here->find(name)->terms();
+    terms.policy.services[0].name = "corrected";
+    at.here->serve(terms);
+    assert_true(at.here->find(name)->report().able);
+    at.services_end(chain_state::stopped);
+    assert_int_equal(at.chain->state, chain_state::starting);
+    assert_string_equal(at.steps_of_chain.at(0).name.c_str(), "corrected");
+    at.services_fail(promoter::verb::start);
+    assert_true(at.last_problem.ends_with("tried again in 10 s"));
+}
+
+void a_failing_stop_is_repeated_at_once_with_a_new_limit(void**) {
+    node at;
+    at.services_fail(promoter::verb::stop);
+    daemon::resource_terms terms = at.here->find(name)->terms();
+    const auto started = terms.policy.services[0].what;
+    terms.policy.services[0].stop_limit = std::chrono::seconds(120);
+    terms.policy.services[0].what = promoter::unit_step{"another.service"};
+    at.here->serve(terms);
+    assert_int_equal(at.chain->state, chain_state::stopping);
+    assert_int_equal(at.steps_of_chain.at(0).stop_limit.count(), 120);
+    assert_true(at.steps_of_chain.at(0).what == started);
+}
+
 void the_address_waits_for_the_report_of_a_node_that_has_rejoined(void**) {
     node at;
     at.engine.separated = at.clock;
@@ -499,6 +533,8 @@ int main() {
         cmocka_unit_test(a_failed_stop_during_a_shutdown_ends_in_a_demotion_without_fencing),
         cmocka_unit_test(a_shutdown_does_not_wait_for_a_stop_that_it_may_not_force),
         cmocka_unit_test(a_replica_that_is_given_up_leaves_the_reports),
+        cmocka_unit_test(a_reload_ends_the_pause_and_starts_the_corrected_steps),
+        cmocka_unit_test(a_failing_stop_is_repeated_at_once_with_a_new_limit),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
