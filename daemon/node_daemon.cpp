@@ -94,7 +94,7 @@ node_supervisor::parts node_daemon::supervisor_parts() {
             settings_.drbdadm,
             settings_.config_file,
             [this](const supervision::message& what) { return group_.send(what); },
-            [this](const std::string& resource) { return fence_peer_.waits(resource); },
+            [this](const std::string& resource) { return fence_peer_.of(resource); },
             [this](node_id node) { fencing_.fence_stuck(node); },
             [this] { reload(); },
             [this]() -> fencing::fencer& { return fencing_.fencer(); },

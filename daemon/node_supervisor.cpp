@@ -251,7 +251,7 @@ std::set<std::string> node_supervisor::disks_that_hang_elsewhere() const {
 void node_supervisor::examine_resources() {
     const std::set<std::string> hung_elsewhere = disks_that_hang_elsewhere();
     const auto found = watches_.examine([&](const std::string& name) {
-        return supervision::engine_context{.fence_handler_waits = use_.fence_handler_waits(name),
+        return supervision::engine_context{.fence_handler = use_.fence_calls(name),
                                            .peer_disk_hangs = hung_elsewhere.contains(name)};
     });
     for (const auto& [name, resource] : use_.resources.all()) {

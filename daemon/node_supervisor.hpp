@@ -43,7 +43,7 @@ public:
         std::string drbdadm;
         std::string config_file;
         std::function<bool(const supervision::message&)> broadcast; // false: not possible now
-        std::function<bool(const std::string&)> fence_handler_waits;
+        std::function<supervision::fence_calls(const std::string&)> fence_calls;
         std::function<void(node_id)> fence_if_possible;
         std::function<void()> reload;
         std::function<fencing::fencer&()> fencer; // a reload replaces it

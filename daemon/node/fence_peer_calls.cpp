@@ -48,6 +48,7 @@ void fence_peer_calls::answer(const std::string& resource, client_number who,
     log_notice(fmt::format("resource {}: fence-peer returns {}: {}", resource,
                            static_cast<int>(with), reason_for(with)));
     waiting_.erase(who);
+    void_answers_[resource] += with == arbiter::fence_answer::void_now ? 1 : 0;
     env_.reply(who, {static_cast<int>(with), {}});
 }
 
@@ -57,8 +58,11 @@ void fence_peer_calls::left(client_number who) {
     }
 }
 
-bool fence_peer_calls::waits(const std::string& resource) const {
-    return std::ranges::any_of(waiting_, [&](const auto& each) { return each.second == resource; });
+supervision::fence_calls fence_peer_calls::of(const std::string& resource) const {
+    const auto answers = void_answers_.find(resource);
+    return {
+        std::ranges::any_of(waiting_, [&](const auto& each) { return each.second == resource; }),
+        answers != void_answers_.end() ? answers->second : 0};
 }
 
 } // namespace lockstep::daemon

@@ -6,6 +6,7 @@
 
 #include "daemon/node/environment.hpp"
 #include "daemon/resources/local_resources.hpp"
+#include "daemon/supervision/engine_supervisor.hpp"
 
 namespace lockstep::daemon {
 
@@ -17,13 +18,14 @@ public:
     void asked(client_number who, const request& what);
     void answer(const std::string& resource, client_number who, arbiter::fence_answer with);
     void left(client_number who);
-    bool waits(const std::string& resource) const;
+    supervision::fence_calls of(const std::string& resource) const;
 
 private:
     const node_environment& env_;
     arbiter::arbiter& arbiter_;
     local_resources& resources_;
     std::map<client_number, std::string> waiting_; // with the resource
+    std::map<std::string, std::uint32_t> void_answers_;
 };
 
 } // namespace lockstep::daemon

@@ -155,7 +155,7 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
         examine_disk(state, each, context, now, found);
     }
     const bool waits_in_vain = context.is_managed && !state.is_mesh && state.suspended_fencing &&
-                               state.role == state::role::primary && !context.fence_handler_waits;
+                               state.role == state::role::primary && !context.fence_handler.waits;
     fence_handler_is_stuck_ &= waits_in_vain;
     if (fence_handler_.is_due(waits_in_vain, now)) {
         fence_handler_is_stuck_ = true;
@@ -168,7 +168,7 @@ diagnosis engine_supervisor::examine(const engine_sample& sample, const engine_c
              "writes wait for the fence-peer handler, which does not ask lockstepd",
              "Check the fence-peer line of drbd.conf with lockstep doctor"});
     }
-    report_brief_faults(state, now, found);
+    report_brief_faults(state, context, now, found);
     return found;
 }
 
@@ -190,7 +190,26 @@ void engine_supervisor::tell_pacemaker(const engine_sample& sample, const engine
     }
 }
 
-void engine_supervisor::report_brief_faults(const snapshot& state, instant now, diagnosis& found) {
+// The engine counts an answer of this daemon a moment later, or never if the handler was killed.
+bool engine_supervisor::has_fence_handler_failed(std::uint32_t failures, std::uint32_t void_answers,
+                                                 instant now) {
+    if (now >= failures_expected_until_) {
+        failures_expected_ = 0;
+    }
+    if (const std::uint32_t known = std::exchange(void_answers_, void_answers);
+        known != void_answers) {
+        failures_expected_ += void_answers - known;
+        failures_expected_until_ = now + recovery_shown_for;
+    }
+    const std::uint32_t before = std::exchange(fence_peer_failures_, failures).value_or(failures);
+    const std::uint32_t added = failures - std::min(before, failures);
+    const std::uint32_t explained = std::min(added, failures_expected_);
+    failures_expected_ -= explained;
+    return added > explained;
+}
+
+void engine_supervisor::report_brief_faults(const snapshot& state, const engine_context& context,
+                                            instant now, diagnosis& found) {
     if (now < replacement_shown_until_) {
         found.faults.push_back(
             {"engine", resource_, "the engine was replaced within the last minute",
@@ -206,8 +225,8 @@ void engine_supervisor::report_brief_faults(const snapshot& state, instant now, 
                                 "the keeper has stalled within the last minute", check_load,
                                 severity::recovered});
     }
-    const auto before = std::exchange(fence_peer_failures_, state.fence_peer_failures);
-    if (before && *before < state.fence_peer_failures) {
+    if (has_fence_handler_failed(state.fence_peer_failures, context.fence_handler.void_answers,
+                                 now)) {
         fence_peer_failure_shown_until_ = now + recovery_shown_for;
     }
     if (now < fence_peer_failure_shown_until_ && !fence_handler_is_stuck_) {

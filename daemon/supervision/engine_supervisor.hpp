@@ -31,13 +31,20 @@ struct engine_sample {
     int successor = 0; // its pid, if it has taken over from another engine
 };
 
+// What this daemon knows of the fence-peer calls of a resource.
+struct fence_calls {
+    bool waits = false; // for an answer of this daemon
+    // Questions that were obsolete. DRBD has no exit code for that, so the engine counts failures.
+    std::uint32_t void_answers = 0;
+};
+
 struct engine_context {
     bool is_managed = false;    // lockstepd or Pacemaker places it, and it is not in maintenance
     bool is_pacemakers = false; // Pacemaker stops and starts the engine
     bool services_are_stopped = false;
     bool must_step_down = false;
     bool forced_demotion_failed = false;
-    bool fence_handler_waits = false; // for an answer of this daemon
+    fence_calls fence_handler{};
     bool peer_disk_hangs = false;
     bool disk_is_being_probed = false;               // by an earlier attach_disk
     std::map<unsigned, std::string> missing_disks{}; // paths that do not exist, by volume
@@ -101,11 +108,14 @@ private:
     void tell_pacemaker(const engine_sample& sample, const engine_context& context,
                         diagnosis& found);
     void examine_speed(const engine_sample& sample, instant now, diagnosis& found);
-    void report_brief_faults(const control::snapshot& state, instant now, diagnosis& found);
+    void report_brief_faults(const control::snapshot& state, const engine_context& context,
+                             instant now, diagnosis& found);
     void examine_keeper(const control::snapshot& state, const engine_context& context,
                         diagnosis& found) const;
     void examine_disk(const control::snapshot& state, const control::volume_snapshot& volume,
                       const engine_context& context, instant now, diagnosis& found);
+
+    bool has_fence_handler_failed(std::uint32_t failures, std::uint32_t void_answers, instant now);
 
     static void examine_detached(watched_disk& disk, const control::volume_snapshot& volume,
                                  instant now);
@@ -119,6 +129,9 @@ private:
     std::optional<int> successor_; // of the last sample with a state
     instant replacement_shown_until_ = 0;
     std::optional<std::uint32_t> fence_peer_failures_; // of the last sample
+    std::uint32_t void_answers_ = 0;                   // likewise
+    std::uint32_t failures_expected_ = 0;              // by answers that the engine has not counted
+    instant failures_expected_until_ = 0;
     backoff fence_handler_{5 * second};
     instant distrusted_until_ = 0;   // an engine that stalls repeatedly may fail a takeover
     bool was_primary_ = false;       // when the engine last answered

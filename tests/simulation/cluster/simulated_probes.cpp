@@ -72,7 +72,7 @@ void simulated_probes::examine(unsigned id, const arbiter::node_set& unreachable
                 {.is_managed = true,
                  .services_are_stopped = resource.is_free_of_services(),
                  .must_step_down = resource.must_step_down(),
-                 .fence_handler_waits = !cluster_.at(id + 1).programs()->has_hung_handler(),
+                 .fence_handler = {!cluster_.at(id + 1).programs()->has_hung_handler()},
                  .disk_is_being_probed = cluster_.engine(id + 1)->data_disk(0).faults.hung},
                 cluster_.engines.events.now());
     health_[id + 1].faults = found.faults;

@@ -181,6 +181,20 @@ void an_ended_fault_is_shown_for_a_minute(void**) {
     assert_true(recent.added_to({}, {1, 2}).empty());
 }
 
+void an_obsolete_question_is_no_failure_of_the_handler(void**) {
+    watched it;
+    const auto faults = [&it](lockstep::arbiter::instant later) {
+        return it.supervisor.examine(it.sample, it.context, it.now + later).faults.size();
+    };
+    assert_int_equal(faults(0), 0);
+    it.context.fence_handler.void_answers = 1;
+    assert_int_equal(faults(2 * second), 0);
+    it.sample.state->fence_peer_failures = 1;
+    assert_int_equal(faults(4 * second), 0);
+    it.sample.state->fence_peer_failures = 2;
+    assert_int_equal(faults(6 * second), 1);
+}
+
 void a_brief_fault_of_keeper_or_handler_is_listed_for_a_minute(void**) {
     watched it;
     it.sample.state->keeper_silent_ms = 1000;
@@ -213,6 +227,7 @@ int main() {
         cmocka_unit_test(one_stall_is_not_slow_but_many_are),
         cmocka_unit_test(an_ended_fault_is_shown_for_a_minute),
         cmocka_unit_test(a_brief_fault_of_keeper_or_handler_is_listed_for_a_minute),
+        cmocka_unit_test(an_obsolete_question_is_no_failure_of_the_handler),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }
