@@ -340,7 +340,8 @@ json history_of(const std::deque<supervision::failover>& history) {
                                 {"cause", each.cause},
                                 {"takeover-ms", each.takeover_ms},
                                 {"promotion-ms", each.promotion_ms},
-                                {"services-ms", each.services_ms}});
+                                {"services-ms", each.services_ms},
+                                {"services-started", each.has_started}});
     }
     return all;
 }

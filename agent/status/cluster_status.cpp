@@ -136,10 +136,11 @@ std::string failover_line(const json& from) {
     const auto seconds = [&from](const char* key) { return from.at(key).get<double>() / 1000; };
     return fmt::format(
         "{:%Y-%m-%d %H:%M:%S} {} moved from {} to {}: {} (takeover {:.1f} s, promotion {:.1f} s, "
-        "services {:.1f} s)",
+        "services {}{:.1f} s)",
         local_time(static_cast<std::time_t>(std::clamp(seconds("time-ms"), 0.0, last_second))),
         from.value("resource", ""), from.value("from", ""), from.value("to", ""),
         from.value("cause", ""), seconds("takeover-ms"), seconds("promotion-ms"),
+        from.value("services-started", true) ? "" : "did not start; maintenance began after ",
         seconds("services-ms"));
 }
 

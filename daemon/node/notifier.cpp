@@ -60,10 +60,12 @@ void notifier::post(notice what) {
 }
 
 void notifier::failed_over(const supervision::failover& done) {
-    post({0, "failover", done.resource, fmt::format("moved from {} to {}", done.from, done.to),
-          fmt::format("The cause: {}. It runs again, {:.1f} s after this node noticed.", done.cause,
-                      static_cast<double>(done.takeover_ms + done.promotion_ms + done.services_ms) /
-                          1000)});
+    post(
+        {0, "failover", done.resource, fmt::format("moved from {} to {}", done.from, done.to),
+         fmt::format("The cause: {}. {}, {:.1f} s after this node noticed.", done.cause,
+                     done.has_started ? "It runs again" : "It did not start, and is in maintenance",
+                     static_cast<double>(done.takeover_ms + done.promotion_ms + done.services_ms) /
+                         1000)});
 }
 
 void notifier::fenced(node_id node, const fencing::outcome& how) {

@@ -85,7 +85,8 @@ failover_timer::observe(const daemon::local_resource& resource, const daemon::no
                             (force_.empty() ? "" : "; the node was " + force_),
                         (promoting_ - noticed_) / millisecond,
                         (promoted_ - promoting_) / millisecond,
-                        (now - promoted_) / millisecond};
+                        (now - promoted_) / millisecond,
+                        !resource.is_in_maintenance() || resource.control().in_effect().empty()};
     *this = {};
     return done;
 }

@@ -19,8 +19,31 @@ using json = nlohmann::json;
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(exclusion, node)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(standby_order, node, standby)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(maintenance_order, resource)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(failover, time_ms, resource, from, to, cause, takeover_ms,
-                                   promotion_ms, services_ms)
+
+static void to_json(json& to, const failover& from) {
+    to = {{"time_ms", from.time_ms},
+          {"resource", from.resource},
+          {"from", from.from},
+          {"to", from.to},
+          {"cause", from.cause},
+          {"takeover_ms", from.takeover_ms},
+          {"promotion_ms", from.promotion_ms},
+          {"services_ms", from.services_ms},
+          {"has_started", from.has_started}};
+}
+
+static void from_json(const json& from, failover& to) {
+    from.at("time_ms").get_to(to.time_ms);
+    from.at("resource").get_to(to.resource);
+    from.at("from").get_to(to.from);
+    from.at("to").get_to(to.to);
+    from.at("cause").get_to(to.cause);
+    from.at("takeover_ms").get_to(to.takeover_ms);
+    from.at("promotion_ms").get_to(to.promotion_ms);
+    from.at("services_ms").get_to(to.services_ms);
+    to.has_started = from.value("has_started", true); // absent before release 0.4.0
+}
+
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(restart_order, id, node, resource, step)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(reboot_order, id, node)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(order_result, id, problem)

@@ -108,6 +108,7 @@ struct failover {
     std::uint64_t takeover_ms = 0; // from the first sign until the old node was stopped or excluded
     std::uint64_t promotion_ms = 0;
     std::uint64_t services_ms = 0;
+    bool has_started = true; // else maintenance began before the services ran
 };
 
 // --- only for groups that know arbiter::codec_format_of_relations ---
