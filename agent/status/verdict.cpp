@@ -57,7 +57,7 @@ private:
     }
     bool is_pacemakers() const { return resource_.promotion == "pacemaker"; }
     std::string if_primary_died() const { return "if " + called(primary_->node) + " died now"; }
-    std::string first_trouble() const;
+    std::string service_trouble() const;
     verdict without_primary() const;
     std::string heirs() const;
     std::optional<verdict> against_data() const;
@@ -72,13 +72,15 @@ private:
     const replica* primary_ = nullptr;
 };
 
-std::string judge::first_trouble() const {
+// Only the Primary's trouble explains its services. Without one, each node has its own reason.
+std::string judge::service_trouble() const {
+    std::vector<std::string> all;
     for (const replica& each : resource_.replicas) {
-        if (!each.trouble.empty()) {
-            return fmt::format("on {}, {}", called(each.node), each.trouble);
+        if (!each.trouble.empty() && (primary_ == nullptr || &each == primary_)) {
+            all.push_back(fmt::format("on {}, {}", called(each.node), each.trouble));
         }
     }
-    return {};
+    return fmt::format("{}", fmt::join(all, "; "));
 }
 
 verdict judge::without_primary() const {
@@ -92,7 +94,7 @@ verdict judge::without_primary() const {
     const auto& forecast = resource_.pacemaker;
     const bool is_wanted = forecast ? !forecast->is_disabled : !resource_.held;
     const std::string cause =
-        forecast && !forecast->down.empty() ? forecast->down : first_trouble();
+        forecast && !forecast->down.empty() ? forecast->down : service_trouble();
     return {is_wanted ? urgency::at_once : urgency::soon,
             {},
             fmt::format("The service is down: no online node is Primary{}{}. {}",
@@ -116,7 +118,7 @@ verdict judge::service() const {
     if (forecast || primary_->services == "running") {
         return {urgency::none, {}, fmt::format("The service runs on {}.", where)};
     }
-    const std::string trouble = first_trouble();
+    const std::string trouble = service_trouble();
     if (primary_->services == "starting" && trouble.empty()) {
         return {urgency::soon, {}, fmt::format("The service is starting on {}.", where)};
     }

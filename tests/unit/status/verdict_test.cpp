@@ -62,6 +62,7 @@ void it_says_where_the_service_runs_and_who_would_take_over(void**) {
 void a_service_that_is_down_comes_first(void**) {
     trio now;
     now.r0.replicas[0].services = "starting";
+    now.r0.replicas[1].trouble = "the Secondary has failed earlier";
     now.says(urgency::soon, "The service is starting on this node.");
     now.r0.replicas[0].trouble = "mount /srv has failed";
     now.says(urgency::at_once, "The service is down: on this node, mount /srv has failed.");
