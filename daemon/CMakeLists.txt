@@ -35,11 +35,11 @@ set(own ${CMAKE_BINARY_DIR}/rooms/lockstep/daemon/lockstep)
 file(MAKE_DIRECTORY ${own})
 foreach(header add_command add_plan lvm_filter node_tasks apply_command apply_here drain_command handler_commands move_commands setup_command status_view
         apply_engines apply_steps disk_trial new_addresses service_wait
-        this_host this_pacemaker this_setup version_text)
+        this_host this_pacemaker this_setup version_text working_directory)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/lockstep/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()
 add_executable(lockstep lockstep/drain_command.cpp lockstep/handler_commands.cpp lockstep/main.cpp
-               lockstep/move_commands.cpp lockstep/status_view.cpp)
+               lockstep/move_commands.cpp lockstep/status_view.cpp lockstep/working_directory.cpp)
 target_include_directories(lockstep PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstep)
 target_compile_definitions(lockstep PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstep PRIVATE kernel_base agent_daemon_client daemon_handlers agent_status fmt::fmt

@@ -19,6 +19,7 @@
 #include "daemon/lockstep/handler_commands.hpp"
 #include "daemon/lockstep/move_commands.hpp"
 #include "daemon/lockstep/status_view.hpp"
+#include "daemon/lockstep/working_directory.hpp"
 #include "daemon/process/printable.hpp"
 
 namespace {
@@ -69,13 +70,36 @@ bool is_move(verb what) {
            what == verb::leave || what == verb::rebalance;
 }
 
+bool stops_services(verb what) {
+    return is_move(what) || what == verb::demote || what == verb::restart;
+}
+
+// What becomes of a request that has timed out. Empty: nothing is known, as of a hung daemon.
+std::string outlook_for(const request& late, std::uint32_t waited_s) {
+    const bool goes_on = is_move(late.what) || late.what == verb::restart;
+    request status;
+    status.what = verb::status;
+    if ((!goes_on && late.what != verb::add_node) || !daemon::ask(status, explained_within)) {
+        return {};
+    }
+    return goes_on ? fmt::format(
+                         "the {} has not ended within {} s, and continues\n  -> lockstep status "
+                         "shows its progress; lockstep --wait SECONDS waits longer",
+                         late.what == verb::restart ? "restart" : "move", waited_s)
+                   : fmt::format("{} has not joined within {} s\n  -> start corosync and lockstepd "
+                                 "there, and repeat the command",
+                                 late.node, waited_s);
+}
+
 int run(const request& what, const client_options& how) {
     std::string why;
+    std::string outlook;
     const auto said = daemon::ask(what, std::chrono::seconds(how.wait_s), [&] {
         why = what.what == verb::promote ? what_it_waits_for(what.resource) : "";
+        outlook = outlook_for(what, how.wait_s);
     });
     if (!said) {
-        complain(said.error().text());
+        complain(outlook.empty() ? said.error().text() : outlook);
         fmt::print(stderr, "{}", why);
         return code_no_answer;
     }
@@ -306,6 +330,9 @@ int main(int argc, char** argv) try {
     if (may_stop->parsed()) {
         const auto kept = daemon::check_quorum_without({}, what.resource);
         return exit_code_of(kept) == 0 ? 0 : code_objection;
+    }
+    if (drain->parsed() || (!how.is_dry_run && stops_services(what.what))) {
+        daemon::leave_replicated_directory();
     }
     if (drain->parsed()) {
         // The stop of a service may take its whole stop-limit.
