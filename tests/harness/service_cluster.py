@@ -57,16 +57,20 @@ class ServiceCluster(Daemons):
             output = each.communicate(timeout=300 * SLOWNESS)[0]
             expect(each.returncode == 0, f"{script}: {output}")
 
-    def create(self, then=""):
-        """Ends with all replicas in sync and recorded, and no Primary. alpha runs `then` before they are recorded."""
+    def create_replicas(self, policy, then):
+        """Ends with all replicas in sync, and no daemon."""
         for node in self.nodes:
             node.put("etc/drbd.conf", COMMON)
-            node.put("etc/lockstep.conf", "")
+            node.put("etc/lockstep.conf", policy)
             for name in self.names:
                 node.put(f"etc/drbd.d/{name}.res", self.resource_file(name))
         self.cluster.start()
         self.on_all("drbdadm --force create-md all; drbdadm up all; drbdadm wait-connect all")
         self.alpha.shell(f"set -e; drbdadm -- --clear-bitmap new-current-uuid all; {then}", seconds=180)
+
+    def create(self, then=""):
+        """Ends with all replicas in sync and recorded, and no Primary. alpha runs `then` before they are recorded."""
+        self.create_replicas("", then)
         for node in self.nodes:
             self.start_daemon(node)
         self.alpha.shell("set -e; lockstep init; lockstep add-node beta; lockstep add-node gamma; "
