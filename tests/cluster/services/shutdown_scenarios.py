@@ -27,7 +27,7 @@ ExecStop=/bin/sh -c 'sleep 3; echo stopped >>/srv/%i/file && sync /srv/%i/file &
 """
 POLICY = f"""resource NAME {{
     promotion self;
-    prefer alpha beta;
+    prefer alpha beta; RELATION
     services {{
         mount DEVICE /srv/NAME ext4;
         unit server@NAME.service;
@@ -76,7 +76,8 @@ class Nodes:
         for node in self.nodes:
             node.put("etc/drbd.conf", "".join(resource_file(name, minors[name], hosts) for name, hosts in self.hosts.items()))
             node.put("etc/lockstep.conf", "common { promotion pacemaker; }" if self.has_pacemaker else "".join(
-                POLICY.replace("NAME", name).replace("DEVICE", f"/dev/drbd{minor}") for name, minor in minors.items()))
+                POLICY.replace("NAME", name).replace("DEVICE", f"/dev/drbd{minor}").replace("RELATION", "after db;" * minor)
+                for name, minor in minors.items()))
             node.put("etc/systemd/system/server@.service", UNIT)
             node.put(STEPS[1:], "")
             for name, hosts in self.hosts.items():
