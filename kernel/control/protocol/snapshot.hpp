@@ -17,6 +17,7 @@
 
 #include "kernel/control/protocol/request.hpp"
 #include "kernel/options/options.hpp"
+#include "kernel/state/copy_state.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::control {
@@ -175,8 +176,12 @@ struct connection_snapshot {
     std::string security_warning;    // TLS fails, or changed settings are not in use; in sentences
     std::uint32_t read_lease_ms = 0; // of our reads with the last peer; 0: not bounded
     bool peer_was_met = false;
-    std::uint32_t peer_read_lease_ms = 0;           // of the last peer's, if one was met
-    std::string link_waits_for;                     // why the peer can't reach this node, in words
+    std::uint32_t peer_read_lease_ms = 0; // of the last peer's, if one was met
+    std::string link_waits_for;           // why the peer can't reach this node, in words
+    // What a takeover would find on the peer, as it has last reported that under protocol A.
+    state::copy_status peer_copy;
+    // After a takeover, the peer is refused until it connects with --discard-my-data.
+    bool awaits_discard = false;
     std::vector<peer_device_snapshot> peer_devices; // sorted by volume number
 
     bool has_peer() const { return has_net || peer.has_value(); }
@@ -204,6 +209,7 @@ struct snapshot {
     bool is_mesh = false;       // it has, or had, more than one peer or a quorum
     bool is_drbd_9_mode = false;
     bool is_auto_promoted = false;
+    state::copy_status copy; // what a takeover would find on this node
     options::resource_options options;
     std::uint32_t keeper_pid = 0; // 0: it has died, or the engine is too old to tell
     std::string keeper_fault;     // in words; empty while it answers

@@ -100,6 +100,8 @@ constexpr auto connection_table = std::make_tuple(
     named{"read-lease-ms", &connection_snapshot::read_lease_ms},
     named{"peer-was-met", &connection_snapshot::peer_was_met},
     named{"peer-read-lease-ms", &connection_snapshot::peer_read_lease_ms},
+    named{"peer-copy", &connection_snapshot::peer_copy},
+    named{"awaits-discard", &connection_snapshot::awaits_discard},
     named{"link-waiting-for", &connection_snapshot::link_waits_for});
 
 constexpr auto resource_table = std::make_tuple(
@@ -110,7 +112,7 @@ constexpr auto resource_table = std::make_tuple(
     named{"knows-primary", &snapshot::knows_primary}, named{"is-mesh", &snapshot::is_mesh},
     named{"drbd-9-mode", &snapshot::is_drbd_9_mode},
     named{"auto-promoted", &snapshot::is_auto_promoted}, named{"keeper-pid", &snapshot::keeper_pid},
-    named{"keeper-fault", &snapshot::keeper_fault},
+    named{"copy", &snapshot::copy}, named{"keeper-fault", &snapshot::keeper_fault},
     named{"keeper-silent-ms", &snapshot::keeper_silent_ms},
     named{"tracks-written-options", &snapshot::tracks_written_options},
     named{"fence-peer-failures", &snapshot::fence_peer_failures});
@@ -125,9 +127,16 @@ constexpr auto log_table =
 constexpr std::size_t max_log_lines = 256;
 constexpr std::size_t max_text_bytes = 4096;
 
+void put_one(json& into, const char* key, const auto& value) {
+    into[key] = value;
+}
+void put_one(json& into, const char* key, const state::copy_status& value) {
+    into[key] = {{"state", static_cast<std::uint32_t>(value.state)}, {"since", value.since}};
+}
+
 template <class Owner, class Table>
 void put_all(json& into, const Owner& from, const Table& table) {
-    std::apply([&](const auto&... row) { ((into[row.key] = from.*row.member), ...); }, table);
+    std::apply([&](const auto&... row) { (put_one(into, row.key, from.*row.member), ...); }, table);
 }
 
 void take_one(json_fields& from, const char* key, bool& value) {
@@ -141,6 +150,15 @@ void take_one(json_fields& from, const char* key, std::uint64_t& value) {
 }
 void take_one(json_fields& from, const char* key, std::string& value) {
     value = from.text(key, value, max_text_bytes);
+}
+void take_one(json_fields& from, const char* key, state::copy_status& value) {
+    if (const json* object = from.member(key); object != nullptr && object->is_object()) {
+        json_fields fields(*object, key);
+        value = {state::copy_state_of(fields.number("state", 0)), fields.number("since", 0)};
+        if (const result<> good = fields.finish(true); !good) {
+            from.adopt(good.error());
+        }
+    }
 }
 
 template <class Owner, class Table>
