@@ -5,6 +5,7 @@ leaves no node, no file, no loop device and no network; and what --keep leaves, 
 """
 
 import os
+import re
 import signal
 import subprocess
 import sys
@@ -13,6 +14,7 @@ from harness import leftovers
 from harness.checks import SLOWNESS, Failed, expect, until
 from harness.commands import run
 from harness.nodes import Cluster
+from harness.pages import blocks
 from harness.runner import main, run_scenarios
 from harness.tap import parse_result
 
@@ -87,6 +89,13 @@ def what_keep_leaves_can_be_typed_into_and_taken_away(demo):
     finally:
         run(*demo.command, "--end", stdin=subprocess.DEVNULL)
     expect(not demo.left(), f"left: {demo.left()}")
+    shown = iter(map(without_figures, lines))
+    for line in blocks("README.md", "Lockstep", "text")[1].splitlines():
+        expect(without_figures(line) in shown, f"README shows a line that the demo does not print there: {line}")
+
+
+def without_figures(line):
+    return re.sub(r"[\d. ]+", " ", line)
 
 
 def type_into_nodes(entries):

@@ -19,10 +19,10 @@ from harness.runner import after, first_of, main, run_scenarios
 from reader import ADDRESSES, DISK, Reader
 
 
-def readme_alone_gets_a_pair_running(reader):
+def the_first_page_gets_a_pair_running(reader):
     for node in reader.both:
-        node.write("/etc/drbd.d/r0.res", blocks("README.md", "Run a pair")[0])
-    reader.types(blocks("README.md", "Run a pair", "sh")[0])
+        node.write("/etc/drbd.d/r0.res", blocks("doc/first-pair.md", "Run a pair")[0])
+    reader.types(blocks("doc/first-pair.md", "Run a pair", "sh")[0])
     reader.alpha.shell("echo precious >/mnt/file && sync /mnt/file")
     reader.in_sync()
 
@@ -104,7 +104,7 @@ def a_cluster_is_set_up_as_the_page_has_it(reader):
     expect(left_out == 2, "the page has links and a unit")
     nodes = reader.cluster.nodes
     for node in nodes:
-        node.write("/etc/drbd.d/r0.res", blocks("README.md", "Run a pair")[0])
+        node.write("/etc/drbd.d/r0.res", blocks("doc/first-pair.md", "Run a pair")[0])
         node.write("/etc/drbd.d/global_common.conf", common)
         node.write("/etc/lockstep.conf", policy)
     prepare, enable, record = blocks("doc/failover.md", "Set up", "sh")
@@ -174,7 +174,7 @@ def the_link_gets_tls(reader):
     expect("tls:yes" in reader.alpha.run("drbdadm", "status", "r0"), "the link is not encrypted")
 
 
-ON_A_PAIR = first_of([readme_alone_gets_a_pair_running, a_service_is_moved_by_hand, a_pair_is_upgraded,
+ON_A_PAIR = first_of([the_first_page_gets_a_pair_running, a_service_is_moved_by_hand, a_pair_is_upgraded,
                       a_split_brain_is_solved, each_policy_for_disk_errors_is_tried, the_link_gets_a_secret,
                       the_link_gets_tls])
 ON_THREE = first_of([a_cluster_is_set_up_as_the_page_has_it, its_nodes_are_upgraded, a_node_is_replaced,

@@ -25,7 +25,7 @@ struct release {
 
 const release releases[] = {
     {"Lockstep", {86, 122, 0x7f, 1, 0}, 48},
-    {"Lockstep, from before it had version 121", {86, 101, 0xf}, 16},
+    {"Lockstep without the DRBD 9 protocol", {86, 101, 0xf}, 16},
     {"DRBD 8.3", {86, 96, 0}},
     {"DRBD 8.4", {86, 101, 0xf}},
     {"DRBD 9.0.25", {86, 117, 0xf, 1, 0}},
