@@ -101,6 +101,23 @@ class Site:
         if not any("record" in each for each in self.status(primary)["resources"] if each["name"] == resource):
             primary.run("lockstep", "create", resource, "--in-sync", primary.name)
 
+    @contextlib.contextmanager
+    def without_power(self, node):
+        """It loses power, and begins to boot at the end."""
+        if switch := getattr(self.cluster, "switch", None):
+            with switch.without_power(node):
+                switch.pull_plug(node)
+                yield
+        else:
+            node.power_off()
+            yield
+        node.start()
+
+    def tell_all(self):
+        for node in (each for each in self.nodes if each.is_up):
+            said = node.try_run("sh", "-c", "lockstep status; lockstep log | tail -n 40; journalctl -p warning -n 20").stdout
+            print(f"# {node.name}:", said.replace("\n", "\n#   "))
+
     def verdict(self, resource, node=None):
         """The last line that lockstep status shows a person for the resource."""
         shown = (node or self.beta).on_terminal("lockstep", "status", seconds=30).replace("\r", "")

@@ -1,0 +1,212 @@
+"""The verdict is true, whatever ordinary settings and slips of an administrator a seed draws.
+
+Whenever status says "Safe", the Primary loses power, and a client must find each acknowledged record at the service
+address. Whenever it says "Not safe", the cause that it names must be true; the administrator then repairs it.
+
+    slips_scenarios.py STAGE [--seed FIRST] [--count N] [--pacemaker]     prints TAP
+"""
+
+import argparse
+import itertools
+import random
+import re
+import time
+
+from harness.checks import SLOWNESS, Failed, expect, same, until
+from harness.resources import peer_devices, status
+from harness.runner import main, run_scenarios
+from harness.servers import SERVICE_ADDRESS, server_cluster
+
+from slip_services import SERVICES, Slip
+
+# A verdict counts once it has stood for so long, because the probes need a moment to notice a change.
+SETTLED_S = 4 * SLOWNESS
+# For a standby; a third node votes or has a replica too.
+NODE_SLIPS = {
+    "detaches its disk": Slip("drbdadm detach r0", "drbdadm attach r0"),
+    "is disconnected": Slip("drbdadm disconnect r0", "drbdadm adjust r0"),
+    "stops lockstepd": Slip("systemctl stop lockstepd", "systemctl start lockstepd"),
+}
+# None of them is evidence, so none may end a "Not safe".
+HABITS = {
+    "a comment is applied": "echo '# checked' >>/etc/lockstep.conf; lockstep apply --yes",
+    "lockstepd is reloaded": "lockstep reload",
+    "lockstepd is restarted": "systemctl restart lockstepd",
+}
+
+
+class Course:
+    def __init__(self, site, service, draw, is_pacemakers):
+        self.site, self.service, self.draw, self.is_pacemakers = site, service, draw, is_pacemakers
+        self.primary = site.alpha
+        self.numbers = itertools.count(1)
+        self.acknowledged = set()
+
+    @staticmethod
+    def tell(text):
+        print(f"# {time.strftime('%T')} {text}", flush=True)
+
+    def standbys(self):
+        return [each for each in self.site.servers if each is not self.primary]
+
+    # --- the client ---
+
+    def write(self, address=SERVICE_ADDRESS):
+        for record in itertools.islice(self.numbers, 3):
+            if self.service.store(address, record):
+                self.acknowledged.add(record)
+
+    def finds_all_records(self, address=SERVICE_ADDRESS):
+        found = until(lambda: (records := self.service.records(address)) is not None and [records],
+                      f"the client gets an answer at {address}", 120)[0]
+        same(sorted(self.acknowledged - found), [])
+
+    # --- the verdict ---
+
+    def settled_verdict(self):
+        said, since = "", time.monotonic()
+
+        def has_settled():
+            nonlocal said, since
+            if (now := self.site.verdict("r0", self.primary)) != said:
+                said, since = now, time.monotonic()
+            return re.search(r"Safe:|Not safe:", said) and time.monotonic() - since > SETTLED_S
+        until(has_settled, lambda: f"a lasting verdict; the last one is: {said}", 120)
+        self.tell(said)
+        return said
+
+    def lies_outside(self, path):
+        return not self.primary.run("findmnt", "--noheadings", "--output", "FSROOT,TARGET", "--target", path).endswith(" /srv/r0\n")
+
+    def current_standbys(self):
+        return [each for each in peer_devices(self.primary).values()
+                if (each["replication-state"], each["peer-disk-state"]) == ("Established", "UpToDate")]
+
+    def stopped_daemons(self):
+        return [each.name for each in self.site.nodes if each.try_run("systemctl", "is-active", "lockstepd").returncode]
+
+    def cause_is_true(self, said):
+        """Each cause is checked without asking lockstepd."""
+        causes = {
+            r"(?:writes|keeps data in) (/[^ ,]+)": self.lies_outside,
+            r"nothing of the service listens at its address (\d[\d.]*\d)": lambda address: self.service.records(address) is None,
+            r"no online node would have current data":
+                lambda: not self.current_standbys() or {each.name for each in self.standbys()} <= set(self.stopped_daemons()),
+            r"a host or a disk is missing|would have no quorum": lambda: len(self.current_standbys()) < len(self.standbys()),
+            r"Start lockstepd on (\w+)": lambda name: name in self.stopped_daemons(),
+        }
+        for pattern, is_true in causes.items():
+            if found := re.search(pattern, said):
+                return is_true(*found.groups())
+        raise Failed(f"no slip explains this cause: {said}")
+
+    def judge(self, repair):
+        """Ends with a failover, and with all nodes back."""
+        self.write()
+        said = self.settled_verdict()
+        if "Not safe:" in said:
+            expect(self.cause_is_true(said), f"the named cause is false: {said}")
+            said = self.after_a_habit()
+        if "Not safe:" in said:
+            expect(self.cause_is_true(said), f"the named cause is false: {said}")
+            repair()
+            self.site.until_safe("r0", self.primary)
+            self.write()
+            said = self.settled_verdict()
+            expect("Safe:" in said, f"after the repair: {said}")
+        self.cut_power()
+
+    def after_a_habit(self):
+        habit = self.draw.choice(sorted(HABITS))
+        if self.stopped_daemons():
+            habit = "lockstepd is reloaded"  # the others need all daemons, or a majority without this one
+        self.tell(habit)
+        self.primary.shell(HABITS[habit], seconds=120)
+        return self.settled_verdict()
+
+    def cut_power(self):
+        lost = self.primary
+        self.tell(f"{lost.name} loses power")
+        with self.site.without_power(lost):
+            self.finds_all_records()
+            self.primary, = (each for each in self.standbys() if status(each)["role"] == "Primary")
+        lost.wait_for_boot()
+        self.until_whole()
+
+    def until_whole(self):
+        until(lambda: len(self.current_standbys()) == len(self.standbys()), "all replicas are in sync", 120)
+        until(lambda: len(self.site.status(self.primary).get("members", [])) == len(self.site.nodes), "all daemons are online", 60)
+
+    # --- the administrator ---
+
+    def run(self, node, script, restarts=False):
+        node.shell(f"set -e; {script}", seconds=120)
+        if restarts:
+            node.shell("crm_resource --restart --resource r0-service" if self.is_pacemakers else "lockstep --wait 120 restart r0",
+                       seconds=180)
+
+    def add_existing_server(self):
+        site, service = self.site, self.service
+        settings = [each for each in service.settings if self.draw.random() < 0.4]
+        self.tell(f"{service.recipe} with {', '.join(settings) or 'the defaults'}")
+        site.on(site.servers, service.install)
+        site.on(site.servers, lambda node: [self.run(node, service.settings[each]) for each in settings])
+        service.start(site.alpha)
+        self.write(site.alpha.address)
+        same(len(self.acknowledged), 3)
+        done = site.try_add(site.alpha, "r0", service.recipe)
+        if done.returncode != 0:
+            expect(service.correction and settings, f"add has refused:\n{done.stdout}")
+            self.tell(f"add refuses: {' '.join(done.stdout.split())[-250:]}")
+            self.finds_all_records(site.alpha.address)
+            self.run(site.alpha, service.correction)
+            site.add(site.alpha, "r0", service.recipe)
+        site.record(site.alpha, "r0")
+        self.until_whole()
+        self.finds_all_records()
+        self.judge(lambda: self.run(self.primary, service.repair or "false", restarts=True))
+
+    def slip_of_the_service(self):
+        name, slip = self.draw.choice(sorted(self.service.slips.items()))
+        self.tell(name)
+        self.run(self.primary, slip.script, slip.restarts)
+        self.judge(lambda: self.run(self.primary, slip.repair or "false", slip.restarts))
+
+    def slip_on_another_node(self):
+        name, slip = self.draw.choice(sorted(NODE_SLIPS.items()))
+        others = [each for each in self.site.nodes if each is not self.primary] if "lockstepd" in name else self.standbys()
+        node = self.draw.choice(others)
+        self.tell(f"{node.name} {name}")
+        self.run(node, slip.script)
+        self.judge(lambda: self.run(node, slip.repair))
+
+
+def scenario_of(seed, options):
+    service, replicas = SERVICES[seed % 3], 2 + seed // 3 % 2
+
+    def scenario():
+        with server_cluster(f"slips-{seed}", options.stage, replicas, options.pacemaker) as site:
+            course = Course(site, service(site), random.Random(seed), options.pacemaker)
+            try:
+                course.add_existing_server()
+                course.slip_of_the_service()
+                course.slip_on_another_node()
+            except Failed:
+                site.tell_all()
+                raise
+    scenario.__name__ = f"seed_{seed}_has_true_verdicts_for_{service.__name__}_on_{replicas}_replicas"
+    return scenario
+
+
+def run_all():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("stage")
+    parser.add_argument("--seed", type=int, default=0)
+    parser.add_argument("--count", type=int, default=6)
+    parser.add_argument("--pacemaker", action="store_true")
+    options = parser.parse_args()
+    return 1 if run_scenarios([scenario_of(options.seed + each, options) for each in range(options.count)]) else 0
+
+
+if __name__ == "__main__":
+    main(run_all)
