@@ -33,9 +33,14 @@ state_changes::without_peer(const volume& target) {
     alone.peer_disk = notes(at_peer(target)).negotiated_peer_disk;
     const bool may_have_caught_up =
         state::peer_may_catch_up(alone, target.disk->generation(), target.options.fencing);
+    // A source without a disk concludes that its target is Outdated. The target may never have
+    // stored that, so it must be fenced like an unknown peer.
+    const bool was_concluded = notes(at_peer(target)).is_behind &&
+                               alone.peer_disk == disk::outdated &&
+                               !target.disk->super.has(format::md_flag::peer_out_dated);
     return state::transition_context::negotiated_disks{
         notes(target).peer_is_ahead ? std::min(worth, disk::outdated) : worth,
-        may_have_caught_up ? disk::unknown : alone.peer_disk};
+        may_have_caught_up || was_concluded ? disk::unknown : alone.peer_disk};
 }
 
 state::transition_context state_changes::context(const volume* about) const {

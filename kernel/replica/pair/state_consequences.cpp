@@ -85,7 +85,8 @@ void state_changes::after_thaw(const state::volume_state& before,
             after.peer_disk <= disk::outdated && all_volumes(all_, [](const volume& each) {
                 return at_peer(each).state.peer_disk <= disk::outdated;
             });
-        if (peer_settled) {
+        // A Primary that was refused stays frozen until it is demoted, also if the peer leaves.
+        if (peer_settled && !pair_of(all_).fencing.superseded()) {
             thaw_alone();
         }
     }

@@ -437,6 +437,49 @@ void a_primary_whose_disk_fails_before_fence_peer_answers_attaches_it_again(void
     it.converge();
 }
 
+void a_refused_primary_stays_frozen_when_its_peer_leaves_as_outdated(void**) {
+    fenced_pair it;
+    it.handler_exits(it.a, "fence-peer", 6);
+    it.await([&](replica::on_outcome done) {
+        it.nodes[it.a]->machine().detach(0, false, std::move(done));
+    });
+    it.wait_called(it.a, "fence-disk");
+    it.run_for(second);
+    it.expect(it.attach(it.a), "attached again");
+    it.wait([&] { return it.disk_of(it.a) == disk::up_to_date; }, "the resync ends");
+    it.write_frozen();
+    it.disconnect(it.b);
+    it.run_for(5 * second);
+    assert_int_equal(it.peer_disk_of(it.a), disk::outdated);
+    it.expect(it.frozen() && !it.quiet(), "the write is still held");
+}
+
+// B concludes that A is Outdated when it loses its own disk as the source. A has never stored that.
+void a_source_that_attaches_again_asks_before_it_is_promoted_alone(void**) {
+    fenced_pair it;
+    const auto detach = [&](unsigned side) {
+        it.await([&](replica::on_outcome done) {
+            it.nodes[side]->machine().detach(0, true, std::move(done));
+        });
+    };
+    it.handler_hangs(it.a, "fence-peer");
+    it.handler_exits(it.b, "fence-peer", 6);
+    detach(it.a);
+    it.run_for(second);
+    it.nodes[it.a]->attach(0, [](const replica::outcome&) {});
+    it.wait(
+        [&] { return it.volume(it.b).at[only_peer].state.connection == connection::wf_bitmap_s; },
+        "B becomes the source");
+    it.net.faults.cut = true;
+    detach(it.b);
+    assert_int_equal(it.peer_disk_of(it.b), disk::outdated);
+    it.run_for(second);
+    it.expect(it.attach(it.b) && it.disk_of(it.b) == disk::negotiating, "B's disk is back");
+    it.run_for(60 * second);
+    assert_false(it.primary(it.b));
+    assert_int_equal(it.called(it.b, "fence-peer"), 1);
+}
+
 } // namespace
 
 int main() {
@@ -461,6 +504,8 @@ int main() {
         cmocka_unit_test(a_refused_volume_keeps_the_other_frozen),
         cmocka_unit_test(what_one_volume_knows_of_the_peer_does_not_thaw_the_other),
         cmocka_unit_test(a_primary_whose_disk_fails_before_fence_peer_answers_attaches_it_again),
+        cmocka_unit_test(a_refused_primary_stays_frozen_when_its_peer_leaves_as_outdated),
+        cmocka_unit_test(a_source_that_attaches_again_asks_before_it_is_promoted_alone),
     };
     return cmocka_run_group_tests_name("fencing_disk", tests, nullptr, nullptr);
 }
