@@ -349,6 +349,8 @@ private:
         if (!has_near_copy || !can_fence || (settings.is_mixed && next >= settings.disks)) {
             return;
         }
+        // A node that has just been resynced may not be promoted until unfence-peer has ended.
+        expect("the successor is unfenced", [this, next] { return constraint_.permits(next); });
         between(dead, next).hold_up_one_channel(random);
         load();
         run_for(random.below(milliseconds(4)));
