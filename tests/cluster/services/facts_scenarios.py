@@ -180,9 +180,20 @@ def the_service_itself_must_listen_at_the_address(it):
     restart(it)
 
 
-def recorded_errors_are_named_and_repaired_before_the_next_mount(it):
+def record_error(it):
     it.alpha.shell("echo test >/sys/fs/ext4/$(basename $(readlink /sys/dev/block/$(mountpoint -d /srv)))/trigger_fs_error")
     says(it, "Not safe: on alpha, the file system /srv has recorded errors")
+
+
+def a_check_in_maintenance_ends_the_errors(it):
+    record_error(it)
+    it.alpha.shell("set -e; lockstep maintenance r0; kill $(cat /run/app); rm /run/app; umount /srv; "
+                   "e2fsck -fy /dev/drbd0 || test $? = 1; lockstep release r0")
+    is_safe(it)
+
+
+def recorded_errors_are_named_and_repaired_before_the_next_mount(it):
+    record_error(it)
     same(kinds(it), ["file-system-errors"])
     restart(it)
     is_safe(it)
@@ -212,6 +223,7 @@ def run():
             a_data_path_must_be_replicated,
             a_mount_must_be_replicated,
             the_service_itself_must_listen_at_the_address,
+            a_check_in_maintenance_ends_the_errors,
             recorded_errors_are_named_and_repaired_before_the_next_mount,
             a_full_file_system_is_a_warning_and_a_failed_start_names_it,
         ]), it)

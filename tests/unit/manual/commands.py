@@ -20,7 +20,7 @@ REDIRECTIONS = {">", ">>", "<", ">&"}
 UNITS_OF_OTHERS = ("postgresql", "wg-quick@")
 # Programs of Debian and of the other packages that a cluster is made of: their long options are looked for.
 SYSTEM = {"apt-get", "blockdev", "chmod", "corosync-quorumtool", "cp", "crm_mon", "dd", "find", "journalctl", "lockstepd",
-          "dpkg-buildpackage", "ln", "mkdir", "mkfs.ext4", "mount", "rm", "rmmod", "stonith_admin", "umount", "useradd"}
+          "dpkg-buildpackage", "e2fsck", "ln", "mkdir", "mkfs.ext4", "mount", "rm", "rmmod", "stonith_admin", "umount", "useradd"}
 
 
 def simple_commands(line: str) -> list[list[str]]:
