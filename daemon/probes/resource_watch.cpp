@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "daemon/probes/network_probe.hpp"
+#include "daemon/promoter/address_network.hpp"
 #include "kernel/base/local_time.hpp"
 
 namespace lockstep::probes {
@@ -132,12 +133,17 @@ void resource_watch::examine_steps(const daemon::local_resource& resource) {
 void resource_watch::examine_interfaces(const daemon::local_resource& resource) {
     const auto& steps = resource.terms().policy.services;
     const auto lost = std::ranges::find_if(steps, [&](const promoter::service_step& each) {
-        return each.address && resource.terms().has_disk && !has_carrier(each.address->interface);
+        return each.address && resource.terms().has_disk &&
+               !has_carrier(promoter::interface_of(*each.address));
     });
     carrier_lost_ = lost == steps.end() ? arbiter::never : std::min(carrier_lost_, ports_.now());
     if (lost != steps.end() && ports_.now() >= carrier_lost_ + carrier_patience) {
-        found_.obstacle = fmt::format("the interface {} of the service address has no link",
-                                      lost->address->interface);
+        const std::string interface = promoter::interface_of(*lost->address);
+        found_.obstacle =
+            interface.empty()
+                ? fmt::format("no interface is in the network of the service address {}",
+                              lost->address->address)
+                : fmt::format("the interface {} of the service address has no link", interface);
         found_.faults.push_back(
             {"client-network", resource_, found_.obstacle, "Check its cable and its switch port"});
     }

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "daemon/promoter/address_claims.hpp"
+#include "daemon/promoter/address_network.hpp"
 #include "daemon/promoter/step_program.hpp"
 #include "kernel/control/protocol/runtime_directory.hpp"
 
@@ -102,7 +103,7 @@ void address_guard::launch() {
     check_.cancel();
     starter_.run(
         {{helper_program("lockstep-address"), lock_file_, address_.resource, address_.address,
-          std::to_string(address_.prefix), address_.interface},
+          std::to_string(address_.prefix), interface_of(address_)},
          {},
          {},
          guard_starts_within},

@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 #include <fcntl.h>
+#include <ifaddrs.h>
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <netinet/if_ether.h>
@@ -11,6 +12,7 @@
 #include <cerrno>
 #include <cstring>
 #include <fstream>
+#include <memory>
 #include <sstream>
 #include <utility>
 
@@ -28,14 +30,58 @@ namespace {
 constexpr std::uint32_t first_service_metric = 0x4c000000;
 constexpr std::uint32_t service_metrics = 0x1000000;
 
+using address_bytes = std::array<std::uint8_t, 16>;
+
+address_bytes network_part(const address_bytes& address, unsigned prefix) {
+    address_bytes made{};
+    for (unsigned bit = 0; bit < prefix; ++bit) {
+        made.at(bit / 8) |= static_cast<std::uint8_t>(address.at(bit / 8) & (0x80U >> bit % 8));
+    }
+    return made;
+}
+
+address_bytes bytes_of(const sockaddr& address) {
+    address_bytes made{};
+    if (address.sa_family == AF_INET) {
+        std::memcpy(made.data(), &reinterpret_cast<const sockaddr_in&>(address).sin_addr,
+                    sizeof(in_addr));
+    } else {
+        std::memcpy(made.data(), &reinterpret_cast<const sockaddr_in6&>(address).sin6_addr,
+                    sizeof(in6_addr));
+    }
+    return made;
+}
+
 } // namespace
+
+std::string interface_of(const service_address& address) {
+    return address_network(address).find_interface();
+}
 
 address_network::address_network(service_address address)
     : address_(std::move(address)), is_ipv6_(address_.address.find(':') != std::string::npos) {
     ::inet_pton(is_ipv6_ ? AF_INET6 : AF_INET, address_.address.c_str(), bytes_.data());
-    for (unsigned bit = 0; bit < address_.prefix; ++bit) {
-        network_.at(bit / 8) |= static_cast<std::uint8_t>(bytes_.at(bit / 8) & (0x80U >> bit % 8));
+    network_ = network_part(bytes_, address_.prefix);
+}
+
+std::string address_network::find_interface() const {
+    ifaddrs* first = nullptr;
+    if (!address_.interface.empty() || ::getifaddrs(&first) != 0) {
+        return address_.interface;
     }
+    const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned(first, ::freeifaddrs);
+    std::string label;
+    for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
+        if (each->ifa_addr == nullptr ||
+            each->ifa_addr->sa_family != (is_ipv6_ ? AF_INET6 : AF_INET)) {
+            continue;
+        }
+        const address_bytes its = bytes_of(*each->ifa_addr);
+        if (its == bytes_ || (label.empty() && network_part(its, address_.prefix) == network_)) {
+            label = each->ifa_name;
+        }
+    }
+    return label.substr(0, label.find(':'));
 }
 
 result<> address_network::prepare() const {
@@ -56,7 +102,8 @@ result<> address_network::promote_secondaries() const {
         return fmt::format("/proc/sys/net/ipv4/conf/{}/promote_secondaries", interface);
     };
     // "eth0:1" is eth0 with a label.
-    const std::string path = path_for(address_.interface.substr(0, address_.interface.find(':')));
+    const std::string label = find_interface();
+    const std::string path = path_for(label.substr(0, label.find(':')));
     if (std::ifstream(path).get() == '1' || std::ifstream(path_for("all")).get() == '1') {
         return {};
     }
@@ -86,8 +133,9 @@ result<bool> address_network::has_route() const {
     }
     const std::string network =
         fmt::format("{:02x} {:02x} ", fmt::join(network_, ""), address_.prefix);
+    const std::string interface = find_interface();
     for (std::string line; std::getline(routes, line);) {
-        if (!line.starts_with(network) || !line.ends_with(" " + address_.interface)) {
+        if (!line.starts_with(network) || !line.ends_with(" " + interface)) {
             continue;
         }
         std::string source;
@@ -126,7 +174,7 @@ result<> address_network::change_route(std::uint16_t type, std::uint16_t flags,
     request.network_header = {RTA_LENGTH(sizeof request.network), RTA_DST};
     request.network = network_;
     request.interface_header = {RTA_LENGTH(sizeof request.interface), RTA_OIF};
-    request.interface = ::if_nametoindex(address_.interface.c_str());
+    request.interface = ::if_nametoindex(find_interface().c_str());
     request.metric_header = {RTA_LENGTH(sizeof request.metric), RTA_PRIORITY};
     request.metric = metric();
     struct {
@@ -141,7 +189,7 @@ result<> address_network::change_route(std::uint16_t type, std::uint16_t flags,
     if (answer.result.error != 0 && answer.result.error != -harmless_error) {
         return fail_errno(-answer.result.error,
                           "cannot change the route to the network of " + address_.address,
-                          address_.interface);
+                          find_interface());
     }
     return {};
 }
@@ -152,7 +200,8 @@ void address_network::announce() const {
     }
     const owned_fd link(::socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
     ifreq own = {};
-    address_.interface.copy(own.ifr_name, sizeof own.ifr_name - 1);
+    const std::string interface = find_interface();
+    interface.copy(own.ifr_name, sizeof own.ifr_name - 1);
     if (::ioctl(link.get(), SIOCGIFHWADDR, &own) != 0 || own.ifr_hwaddr.sa_family != ARPHRD_ETHER) {
         return;
     }
@@ -165,7 +214,7 @@ void address_network::announce() const {
     sockaddr_ll everybody = {};
     everybody.sll_family = AF_PACKET;
     everybody.sll_protocol = htons(ETHERTYPE_ARP);
-    everybody.sll_ifindex = static_cast<int>(::if_nametoindex(address_.interface.c_str()));
+    everybody.sll_ifindex = static_cast<int>(::if_nametoindex(interface.c_str()));
     everybody.sll_halen = ETH_ALEN;
     std::memset(everybody.sll_addr, 0xff, ETH_ALEN);
     ::sendto(link.get(), &request, sizeof request, 0, reinterpret_cast<const sockaddr*>(&everybody),

@@ -14,6 +14,10 @@
 
 namespace lockstep::promoter {
 
+// The interface that the step names, or else the one that has the address, or else the first one in
+// its network. Empty if there is none.
+std::string interface_of(const service_address& address);
+
 class address_network {
 public:
     explicit address_network(service_address address);
@@ -26,6 +30,8 @@ public:
     result<> release() const;
     // Sends a gratuitous ARP request. IPaddr2 does that too, but not if /run is full.
     void announce() const;
+    // Empty if no interface is in that network.
+    std::string find_interface() const;
 
 private:
     result<> promote_secondaries() const;

@@ -208,23 +208,26 @@ result<> read_address(const statement& of, const std::string& resource, service_
     const char* const end = named.data() + named.size();
     const auto [at, code] =
         std::from_chars(slash < named.size() ? named.data() + slash + 1 : end, end, prefix);
-    if (of.words.size() != 3 || code != std::errc() || at != end || prefix > (is_six ? 128 : 32) ||
+    if (of.words.size() > 3 || code != std::errc() || at != end || prefix > (is_six ? 128 : 32) ||
         ::inet_pton(is_six ? AF_INET6 : AF_INET, address.c_str(), bytes.data()) != 1) {
-        return not_like(of, "names an address with the length of its network, and an interface",
-                        "address 192.0.2.10/24 eth0;");
+        return not_like(of, "names an address with the length of its network",
+                        "address 192.0.2.10/24 [INTERFACE];");
     }
     // A colon has a meaning of its own in the name of an instance.
     std::string instance = resource + "-" + address;
     std::replace(instance.begin(), instance.end(), ':', '.');
     step.name = "address " + address;
-    step.address = service_address{resource, address, prefix, of.words[2]};
+    step.address =
+        service_address{resource, address, prefix, of.words.size() == 3 ? of.words[2] : ""};
     step.after_settling = true;
     step.stop_limit = std::min(step.stop_limit, address_stop_limit);
-    agent_step agent{
-        "heartbeat",
-        "IPaddr2",
-        std::move(instance),
-        {{"ip", address}, {"cidr_netmask", std::to_string(prefix)}, {"nic", of.words[2]}}};
+    agent_step agent{"heartbeat",
+                     "IPaddr2",
+                     std::move(instance),
+                     {{"ip", address}, {"cidr_netmask", std::to_string(prefix)}}};
+    if (of.words.size() == 3) {
+        agent.parameters.emplace_back("nic", of.words[2]);
+    }
     if (is_six) {
         agent.parameters.emplace_back("noprefixroute", "true"); // see address_network.hpp
     }

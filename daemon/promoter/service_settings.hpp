@@ -67,7 +67,7 @@ struct service_address {
     std::string resource;
     std::string address;
     unsigned prefix = 0;
-    std::string interface;
+    std::string interface;   // empty: see interface_of()
     bool is_leased = false;  // see address_guard.hpp
     bool is_of_node = false; // corosync uses it, so the step must not run
 

@@ -1,15 +1,14 @@
 #include "daemon/setup/network.hpp"
 
 #include <arpa/inet.h>
-#include <ifaddrs.h>
 
 #include <array>
 #include <charconv>
-#include <memory>
 
 #include <fmt/format.h>
 
 #include "daemon/process/printable.hpp"
+#include "daemon/promoter/address_network.hpp"
 
 namespace lockstep::setup {
 
@@ -31,28 +30,6 @@ std::string network_text(int family, const void* address, unsigned length) {
     return fmt::format("{}/{}", text_of_address(family, bytes.data()), length);
 }
 
-std::string interface_in(int family, const service_network& wanted) {
-    ifaddrs* first = nullptr;
-    if (::getifaddrs(&first) != 0) {
-        return {};
-    }
-    const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned(first, ::freeifaddrs);
-    for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
-        if (each->ifa_addr == nullptr || each->ifa_addr->sa_family != family) {
-            continue;
-        }
-        const void* const address =
-            family == AF_INET ? static_cast<const void*>(
-                                    &reinterpret_cast<sockaddr_in*>(each->ifa_addr)->sin_addr)
-                              : &reinterpret_cast<sockaddr_in6*>(each->ifa_addr)->sin6_addr;
-        if (network_text(family, address, wanted.length) == wanted.network) {
-            const std::string label = each->ifa_name;
-            return label.substr(0, label.find(':'));
-        }
-    }
-    return {};
-}
-
 } // namespace
 
 result<service_network> network_of(const std::string& address, const std::string& interface) {
@@ -71,7 +48,7 @@ result<service_network> network_of(const std::string& address, const std::string
     }
     made.address = text_of_address(family, bytes.data());
     made.network = network_text(family, bytes.data(), made.length);
-    made.interface = interface.empty() ? interface_in(family, made) : interface;
+    made.interface = promoter::interface_of({{}, made.address, made.length, interface});
     if (made.interface.empty()) {
         return fail("no interface of this node is in " + made.network, address,
                     "correct the address, or give --interface");

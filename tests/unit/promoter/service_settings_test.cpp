@@ -108,7 +108,7 @@ void what_is_wrong_is_named_with_its_place(void**) {
         {"command x { start a; stop b; monitor c; moniter d; }", "did you mean 'monitor'"},
         {"address 192.0.2.10 eth0;", "write: address"},
         {"address 192.0.2.10/33 eth0;", "write: address"},
-        {"address 192.0.2.10/24;", "write: address"},
+        {"address 192.0.2.10/24 eth0 eth1;", "write: address"},
         {"unit \"\";", "empty word"},
         {"restarts many;", "'restarts' is a number"},
         {"start-limit 0;", "'start-limit' is a number"},
