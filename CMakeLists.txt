@@ -72,12 +72,12 @@ set(LOCKSTEP_ROOMS
     daemon/cib daemon/corosync daemon/engines daemon/fencing daemon/promoter daemon/facts
     daemon/store daemon/control daemon/handlers daemon/fence_handlers daemon/scores daemon/forecast
     daemon/resources daemon/lint daemon/apply daemon/address daemon/supervision daemon/probes
-    daemon/cman daemon/doctor daemon/setup daemon/recipe daemon/takeover
+    daemon/cman daemon/doctor daemon/setup daemon/recipe daemon/transfer daemon/takeover
     daemon
     ocf conf doc/man)
 if(LOCKSTEP_CORE)
   list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/divergence daemon/cib daemon/scores
-       daemon/forecast daemon/fence_handlers daemon/cman daemon/doctor daemon/setup daemon/recipe daemon/takeover ocf doc/man)
+       daemon/forecast daemon/fence_handlers daemon/cman daemon/doctor daemon/setup daemon/recipe daemon/transfer daemon/takeover ocf doc/man)
 endif()
 foreach(room IN LISTS LOCKSTEP_ROOMS)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)

@@ -48,6 +48,7 @@ FUZZERS = {
     "daemon/store/kept_file.hpp": "store/kept_file_fuzz.cpp",
     "daemon/store/node_names.hpp": "store/node_names_fuzz.cpp",
     "daemon/supervision/messages.hpp": "supervision/messages_fuzz.cpp",
+    "daemon/transfer/copy_record.hpp": "transfer/copy_record_fuzz.cpp",
     "daemon/xml/xml.hpp": "fencing/cluster_conf_fuzz.cpp",
     "kernel/control/protocol/reply.hpp": "control/message_fuzz.cpp",
     "kernel/control/protocol/request.hpp": "control/message_fuzz.cpp",

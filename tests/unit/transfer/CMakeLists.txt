@@ -1,0 +1,1 @@
+lockstep_test(transfer_test SOURCES transfer_test.cpp DEPENDS daemon/transfer)
