@@ -34,7 +34,7 @@ install(TARGETS lockstepd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 set(own ${CMAKE_BINARY_DIR}/rooms/lockstep/daemon/lockstep)
 file(MAKE_DIRECTORY ${own})
 foreach(header add_command add_plan lvm_filter node_tasks apply_command apply_here drain_command handler_commands move_commands setup_command status_view
-        apply_engines apply_steps disk_trial new_addresses service_wait
+        add_copy add_server system_units apply_engines apply_steps disk_trial new_addresses service_wait
         this_host this_pacemaker this_setup version_text working_directory)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/lockstep/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()
@@ -55,13 +55,14 @@ add_executable(lockstep-setup lockstep/setup_command.cpp lockstep/setup_main.cpp
                lockstep/service_wait.cpp
                lockstep/this_setup.cpp lockstep/this_host.cpp lockstep/apply_command.cpp lockstep/apply_here.cpp
                lockstep/version_text.cpp lockstep/add_command.cpp lockstep/add_plan.cpp lockstep/node_tasks.cpp
-               lockstep/lvm_filter.cpp)
+               lockstep/lvm_filter.cpp lockstep/add_copy.cpp lockstep/add_server.cpp lockstep/system_units.cpp)
 target_include_directories(lockstep-setup PRIVATE ${CMAKE_BINARY_DIR}/rooms/lockstep
                            ${CMAKE_BINARY_DIR}/rooms/lockstepd)
 target_compile_definitions(lockstep-setup PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 target_link_libraries(lockstep-setup PRIVATE kernel_base kernel_tls agent_config agent_drbdadm daemon_cib
                       agent_drbdmon daemon_cman daemon_doctor daemon_fencing daemon_lint daemon_process daemon_promoter
                       daemon_resources daemon_settings daemon_setup daemon_store daemon_apply daemon_handlers daemon_recipe
+                      daemon_facts daemon_mounts daemon_transfer
                       fmt::fmt nlohmann_json::nlohmann_json CLI11::CLI11)
 lockstep_room_options(lockstep-setup)
 install(TARGETS lockstep-setup RUNTIME DESTINATION lib/lockstep)

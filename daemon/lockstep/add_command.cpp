@@ -3,30 +3,49 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
-#include <filesystem>
-#include <fstream>
 #include <iostream>
+#include <set>
 #include <thread>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "agent/status/cluster_status.hpp"
+#include "daemon/lockstep/add_copy.hpp"
+#include "daemon/lockstep/add_server.hpp"
 #include "daemon/lockstep/apply_command.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/recipe/service_texts.hpp"
 #include "daemon/setup/commissioning.hpp"
 #include "kernel/base/file_replacement.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace lockstep::daemon {
 
 namespace {
 
-bool begins_with_zeroes(const std::string& device) {
-    std::array<char, 4096> block{};
-    std::ifstream from(device, std::ios::binary);
-    return from.read(block.data(), block.size()) && block == decltype(block){};
+constexpr std::chrono::seconds check_shown_after{15};
+constexpr std::chrono::seconds examined_within{120};
+
+status::cluster_status present_status() {
+    return status::parse_cluster_status(
+               run_to_end({{"lockstep", "status", "--json"}, {}, {}}).output)
+        .value_or(status::cluster_status{});
+}
+
+// Empty once the lockstepd of `node` has examined the service there.
+std::string reason_to_wait(const status::cluster_status::resource* resource,
+                           const std::string& node, bool is_pacemakers) {
+    if (resource == nullptr) {
+        return "lockstepd does not know the resource";
+    }
+    if (is_pacemakers && (!resource->pacemaker || resource->pacemaker->runs_on != node)) {
+        return "lockstepd has not seen the service in Pacemaker";
+    }
+    const auto its =
+        std::ranges::find(resource->replicas, node, &status::cluster_status::replica::node);
+    return its != resource->replicas.end() && its->primary ? its->unexamined
+                                                           : node + " is not the Primary";
 }
 
 class addition {
@@ -34,16 +53,24 @@ public:
     addition(const add_plan& plan, const std::string& host)
         : plan_(plan), task_(plan.preparation), mount_(plan.service.mount()), host_(host) {}
 
-    // Until the last step, no manager knows of the service.
-    result<> carry_out() const {
-        result<> done;
-        for (const auto step :
-             {&addition::add_resource, &addition::prepare_nodes, &addition::promote,
-              &addition::make_file_system, &addition::copy_data}) {
-            done =
-                done.and_then([&] { return plan_.is_configured ? result<>{} : (this->*step)(); });
+    // The service keeps running until the resource is ready for its files, and no manager knows of
+    // it before they are there.
+    result<> carry_out() {
+        if (plan_.is_configured) {
+            return (plan_.is_for_pacemaker() ? result<>{} : apply(false)).and_then([this] {
+                return await();
+            });
         }
-        return done.and_then([this] { return hand_over(); }).and_then([this] { return await(); });
+        return add_resource()
+            .and_then([this] { return promote(); })
+            .and_then([this] { return make_file_system(mount_, task_.resource); })
+            .and_then([this] { return copy_data(plan_, [this] { return stop_service(); }); })
+            .and_then([this] { return hand_over(); })
+            .and_then([this] { return await(); })
+            .map_error([this](error why) {
+                why.remedy += way_back();
+                return why;
+            });
     }
 
     // Until Pacemaker has the clone, doctor takes its handlers for an error.
@@ -52,6 +79,8 @@ public:
     }
 
 private:
+    enum class stage : std::uint8_t { untouched, stopped, handed_over, running }; // of the service
+
     result<> add_resource() const {
         if (task_.disk.empty()) {
             return {};
@@ -66,12 +95,64 @@ private:
         return (plan_.resource_text.empty() ? result<>{}
                                             : replace_file(setup::resource_file_of(plan_.replicas),
                                                            plan_.resource_text, {.mode = 0644}))
-            .and_then([this] { return apply(false); });
+            .and_then([this] { return apply(false); })
+            .and_then([this] {
+                return run_task("Bringing the resource up on", {.action = task_.action,
+                                                                .resource = task_.resource,
+                                                                .nodes = task_.nodes,
+                                                                .disk = task_.disk,
+                                                                .minor = task_.minor,
+                                                                .enabled = task_.enabled});
+            });
     }
 
-    result<> prepare_nodes() const {
-        std::cout << fmt::format("Preparing {}.", fmt::join(task_.nodes, ", ")) << std::endl;
-        return run_on_all_nodes(task_).and_then([this](task_outcomes all) {
+    result<> stop_service() {
+        node_task task = task_;
+        task.disk.clear();
+        reached_ = stage::stopped;
+        return run_task("Preparing", task);
+    }
+
+    std::string way_back() const {
+        if (reached_ == stage::untouched || reached_ == stage::running || task_.disabled.empty()) {
+            return {};
+        }
+        std::string text = "\nThe service is down. To get the old one back instead, with the data "
+                           "that it had when it stopped:\n";
+        if (reached_ == stage::handed_over) {
+            text +=
+                plan_.is_for_pacemaker()
+                    ? fmt::format("  crm --wait resource stop {0}; crm configure delete {0} {1}\n",
+                                  recipe::group_of(task_.resource), fmt::join(primitives(), " "))
+                    : fmt::format("  remove the block 'services' of {} from {}, run lockstep "
+                                  "apply, and wait until {} is unmounted\n",
+                                  task_.resource, setup_files().lockstep, mount_.directory);
+        }
+        std::vector<std::string> files;
+        for (const auto& [path, content] : task_.files) {
+            files.push_back(path);
+        }
+        return text +
+               fmt::format(
+                   "  on {}: rm -f {}; systemctl daemon-reload\n  on {}: systemctl enable --now {}",
+                   fmt::join(task_.nodes, " and "), fmt::join(files, " "), host_,
+                   fmt::join(!plan_.units_before.empty() ? plan_.units_before
+                             : !task_.required.empty()   ? task_.required
+                                                         : task_.disabled,
+                             " "));
+    }
+
+    std::vector<std::string> primitives() const {
+        std::vector<std::string> all;
+        while (all.size() < plan_.service.steps.size()) {
+            all.push_back(recipe::primitive_name(plan_.service, task_.resource, all.size()));
+        }
+        return all;
+    }
+
+    result<> run_task(std::string_view doing, const node_task& task) const {
+        std::cout << fmt::format("{} {}.", doing, fmt::join(task_.nodes, ", ")) << std::endl;
+        return run_on_all_nodes(task).and_then([this](task_outcomes all) {
             for (const std::string& each : task_.nodes) {
                 all.try_emplace(each, task_outcome{true, {"its daemon went offline"}});
             }
@@ -100,82 +181,43 @@ private:
                  : setup::command{"lockstep", "--wait", "300", "promote", task_.resource}});
     }
 
-    // An interrupted mkfs leaves data without a signature, so a note says that they are ours.
-    result<> make_file_system() const {
-        const std::string note =
-            fmt::format("{}/mkfs-{}", setup_files().state_directory, task_.resource);
-        std::error_code ignored; // a missing note is the usual case
-        const auto make = [&](const std::set<std::string>& found) -> result<> {
-            if (found.contains(mount_.type)) {
-                return {};
-            }
-            if (!found.empty() ||
-                !(begins_with_zeroes(mount_.device) || std::filesystem::exists(note, ignored))) {
-                return fail(
-                    fmt::format("it holds {}, which a new file system would overwrite",
-                                found.empty() ? "unknown data" : *found.begin()),
-                    mount_.device,
-                    fmt::format("if nobody needs that: mkfs -t {} {}; then repeat the command",
-                                mount_.type, mount_.device));
-            }
-            return replace_file(note, "").and_then([this] {
-                return setup::run_all({{"mkfs", "-t", mount_.type, mount_.device}});
-            });
-        };
-        return setup::signatures_on(mount_.device).and_then(make).map([&] {
-            std::filesystem::remove(note, ignored);
-        });
-    }
-
-    // The copies get their names only when they are complete.
-    result<> copy_data() const {
+    // lockstep.conf gets the services only together with the cluster. Left in the file by a failed
+    // run, they would go with the next apply, and serve a copy that is old by then.
+    result<> hand_over() {
         const std::string links = recipe::links_file_of(task_.resource);
-        std::vector<setup::command> commands;
-        if (!setup::is_mounted_at(mount_.device, mount_.directory)) {
-            commands.push_back(
-                {"mount", "--mkdir", "-t", mount_.type, mount_.device, mount_.directory});
-        }
-        commands.push_back({"drbdlinks", "-c", links, "initialize_shared_storage"});
-        commands.push_back({"drbdlinks", "-c", links, "start"});
-        result<> copied = setup::run_all(commands);
-        for (const std::string& each : plan_.service.initializers) {
-            copied = copied.and_then([&each] { return setup::run_shell(each); });
-        }
-        const result<> released =
-            setup::is_mounted_at(mount_.device, mount_.directory)
-                ? setup::run_all({{"drbdlinks", "-c", links, "stop"}, {"umount", mount_.directory}})
-                : result<>{};
-        return copied ? released : copied;
-    }
-
-    result<> hand_over() const {
-        if (!plan_.is_for_pacemaker()) {
-            return replace_file(std::filesystem::weakly_canonical(setup_files().lockstep),
-                                plan_.settings_text)
-                .and_then([this] { return apply(false); });
-        }
         const std::string file =
             fmt::format("/etc/drbd.d/{}.crm", recipe::group_of(task_.resource));
-        return plan_.is_configured
-                   ? result<>{}
-                   : replace_file(file, plan_.crm_text, {.mode = 0600}).and_then([&] {
-                         return setup::run_all({{"crm", "configure", "load", "update", file}});
-                     });
+        const result<> done =
+            plan_.is_for_pacemaker()
+                ? replace_file(file, plan_.crm_text, {.mode = 0600}).and_then([&] {
+                      return setup::run_all({{"crm", "configure", "load", "update", file}});
+                  })
+                : apply_files({.is_confirmed = true, .contents = added_files(links)});
+        if (done || read_file_unchanged(setup_files().lockstep) == plan_.settings_text) {
+            reached_ = stage::handed_over;
+        }
+        return done;
+    }
+
+    std::map<std::string, std::string> added_files(const std::string& links) const {
+        std::map<std::string, std::string> all = {{setup_files().lockstep, plan_.settings_text}};
+        if (!task_.links.empty()) {
+            all[links] = task_.files.at(links);
+        }
+        return all;
     }
 
     // Empty: it does not run yet.
     result<std::string> place() const {
         if (plan_.is_for_pacemaker()) {
-            const std::string last = recipe::primitive_name(plan_.service, task_.resource,
-                                                            plan_.service.steps.size() - 1);
+            const std::string last = primitives().back();
             const std::string said =
                 run_to_end({{"crm_resource", "--locate", "--quiet", "--resource", last}, {}, {}})
                     .output;
             return said.substr(0, said.find('\n'));
         }
-        const auto cluster = status::parse_cluster_status(
-            run_to_end({{"lockstep", "status", "--json"}, {}, {}}).output);
-        const auto* const resource = cluster ? cluster->find(task_.resource) : nullptr;
+        const status::cluster_status cluster = present_status();
+        const auto* const resource = cluster.find(task_.resource);
         for (const auto& each :
              resource != nullptr ? resource->replicas : decltype(resource->replicas){}) {
             if (each.primary && each.services == "running") {
@@ -188,21 +230,77 @@ private:
         return std::string();
     }
 
-    result<> await() const {
+    void show_health_checks() {
+        for (const recipe::health_check& each : recipe::health_checks(plan_.service)) {
+            if (const std::string failure = failure_of(each);
+                !failure.empty() && shown_.insert(failure).second) {
+                std::cout << fmt::format("  {} does not pass its health check yet: {}", each.unit,
+                                         failure)
+                          << std::endl;
+            }
+        }
+    }
+
+    result<> check_findings(const status::cluster_status& cluster, const std::string& node) const {
+        for (const auto& each : cluster.faults) {
+            if (each.resource == task_.resource && !each.kind.empty()) {
+                return fail(fmt::format("{} runs on {}, but it is not safe: {}", task_.resource,
+                                        node, each.text),
+                            {}, each.remedy);
+            }
+        }
+        return {};
+    }
+
+    // Whether its files are on the resource, and it listens at its address.
+    result<> verify(const std::string& node) const {
+        const auto deadline = std::chrono::steady_clock::now() + examined_within;
+        for (;; std::this_thread::sleep_for(std::chrono::milliseconds(500))) {
+            const status::cluster_status cluster = present_status();
+            const auto* const resource = cluster.find(task_.resource);
+            if (plan_.is_for_pacemaker() && resource != nullptr &&
+                resource->promotion == "manual") {
+                std::cout << "Warning: lockstepd checks the files and the address of the service "
+                             "only with 'promotion pacemaker' in lockstep.conf."
+                          << std::endl;
+                return {};
+            }
+            const std::string reason = reason_to_wait(resource, node, plan_.is_for_pacemaker());
+            if (reason.empty()) {
+                return check_findings(cluster, node);
+            }
+            if (std::chrono::steady_clock::now() >= deadline) {
+                return fail(fmt::format("{} runs on {}, but it could not be examined: {}",
+                                        task_.resource, node, reason),
+                            {}, "see lockstep status, and repeat the command");
+            }
+        }
+    }
+
+    result<> report(const std::string& node) {
+        reached_ = stage::running;
+        return verify(node).map([&] {
+            fmt::print("{} runs on {}. It can fail over once drbdadm status shows all disks as "
+                       "UpToDate.\n",
+                       task_.resource, node);
+        });
+    }
+
+    result<> await() {
         std::cout << "Waiting for the service." << std::endl;
         auto deadline = std::chrono::steady_clock::now();
+        auto next_check = deadline + check_shown_after;
         for (const promoter::service_step& each : plan_.service.steps) {
             deadline += each.start_limit;
         }
         for (; std::chrono::steady_clock::now() < deadline;
              std::this_thread::sleep_for(std::chrono::seconds(2))) {
             if (const auto node = place(); !node || !node->empty()) {
-                return node.map([this](const std::string& name) {
-                    fmt::print(
-                        "{} runs on {}. It can fail over once drbdadm status shows all disks "
-                        "as UpToDate.\n",
-                        task_.resource, name);
-                });
+                return node.and_then([this](const std::string& name) { return report(name); });
+            }
+            if (std::chrono::steady_clock::now() >= next_check) {
+                show_health_checks();
+                next_check = std::chrono::steady_clock::now() + check_shown_after;
             }
         }
         return fail("the service has not started", task_.resource,
@@ -213,6 +311,8 @@ private:
     const node_task& task_;
     const promoter::mount_step& mount_;
     const std::string& host_;
+    stage reached_ = stage::untouched;
+    std::set<std::string> shown_; // failures of the health checks
 };
 
 result<> confirm_addition() {
@@ -232,7 +332,7 @@ result<> add_service(const add_options& how, const std::string& host) {
         return fail("only root can add a service", {}, "run it as root");
     }
     return plan_addition(how, host).and_then([&](const add_plan& plan) {
-        const addition work(plan, host);
+        addition work(plan, host);
         std::cout << plan.text() << std::endl;
         return work.apply(true)
             .and_then([&] {

@@ -9,7 +9,10 @@
 #include <fmt/ranges.h>
 
 #include "agent/status/cluster_status.hpp"
+#include "daemon/lockstep/add_copy.hpp"
+#include "daemon/lockstep/add_server.hpp"
 #include "daemon/lockstep/new_addresses.hpp"
+#include "daemon/lockstep/system_units.hpp"
 #include "daemon/process/printable.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/recipe/recipe_reader.hpp"
@@ -19,6 +22,8 @@
 #include "daemon/setup/interview.hpp"
 #include "daemon/setup/network.hpp"
 #include "daemon/setup/plan.hpp"
+#include "daemon/transfer/data_links.hpp"
+#include "daemon/transfer/file_tree.hpp"
 #include "kernel/base/text_file.hpp"
 
 namespace lockstep::daemon {
@@ -73,7 +78,8 @@ public:
     result<add_plan> plan() {
         for (const auto step : {&add_planner::read_cluster, &add_planner::choose_device,
                                 &add_planner::read_recipe, &add_planner::compare_with_manager,
-                                &add_planner::survey_nodes, &add_planner::write_configuration}) {
+                                &add_planner::examine_server, &add_planner::survey_nodes,
+                                &add_planner::check_disk, &add_planner::write_configuration}) {
             if (const auto done = (this->*step)(); !done) {
                 return tl::unexpected(done.error());
             }
@@ -146,7 +152,9 @@ private:
         }
         address_ = {"--address", how_.resource, network->address, network->length,
                     network->interface};
+        file_ = *file;
         task().interface = network->interface;
+        task().network = how_.interface.empty() ? how_.address : "";
         recipe::values known = {
             {"resource", how_.resource},
             {"device", "/dev/drbd" + task().minor},
@@ -165,13 +173,7 @@ private:
                                        task().packages = packages;
                                        return check_packages(packages);
                                    })
-            .map([this](recipe::recipe read) {
-                made_.service = std::move(read);
-                task().links = made_.service.links;
-                task().access = made_.service.access;
-                task().disabled = made_.service.disabled;
-                task().files = recipe::node_files(made_.service, how_.resource, is_for_pacemaker_);
-            });
+            .map([this](recipe::recipe read) { made_.service = std::move(read); });
     }
 
     const cib::collection* clone() const {
@@ -185,7 +187,10 @@ private:
                                                recipe::group_of(how_.resource)) != nullptr
                 : !policy_.services.empty();
         if (made_.is_configured) {
-            return is_for_pacemaker_ || promoter::are_same(policy_.services, made_.service.steps)
+            return is_for_pacemaker_ || promoter::are_same(policy_.services, made_.service.steps) ||
+                           promoter::are_same(
+                               policy_.services,
+                               recipe::without_interface(made_.service, how_.resource).steps)
                        ? result<>{}
                        : fail("lockstep.conf has other services for this resource", how_.resource,
                               "take another name, or edit that file and run lockstep apply");
@@ -227,6 +232,114 @@ private:
                           "lockstep explain " + how_.resource + " says what is missing");
     }
 
+    result<> examine_server() {
+        recipe::recipe& service = made_.service;
+        if (made_.is_configured) {
+            return {};
+        }
+        made_.uses_copy = how_.uses_copy;
+        return links_of_server(service, how_.resource, file_, how_.uses_copy)
+            .and_then([&](std::vector<std::string> links) {
+                service.links = std::move(links);
+                return recipe::check_steps(service, "/dev/drbd" + task().minor, how_.resource);
+            })
+            .and_then([&] { return check_writers(service, file_); })
+            .and_then([this] { return try_health_checks(); })
+            .map([&] {
+                task().links = service.links;
+                task().owners = owners_of(service.links);
+                task().access = service.access;
+                task().disabled = service.disabled;
+                task().started = promoter::units_of(service.steps);
+                task().required = recipe::required_units(service);
+                task().files = recipe::node_files(service, how_.resource, is_for_pacemaker_);
+                made_.units_before = units_with(service.disabled, "ActiveState", "active");
+            });
+    }
+
+    // A check of the service address, or of the new file system, cannot pass yet.
+    result<> try_health_checks() const {
+        for (const recipe::health_check& each : recipe::health_checks(made_.service)) {
+            if (each.command.find(address_.address) != std::string::npos ||
+                each.command.find(made_.service.mount().directory) != std::string::npos) {
+                continue;
+            }
+            if (const std::string failure = failure_of(each); !failure.empty()) {
+                return fail(
+                    fmt::format("{} runs, but fails the health check: {}", each.unit, failure),
+                    each.where,
+                    "correct the server or the check. If the check needs what the recipe sets up, "
+                    "stop the unit first");
+            }
+        }
+        return {};
+    }
+
+    // The file system has its own needs, which the copy checks exactly.
+    result<> check_disk() {
+        if (made_.is_configured) {
+            return {};
+        }
+        const std::string disk =
+            existing_ != nullptr ? existing_->me->volumes[0].disk.value_or("") : how_.disk;
+        std::uint64_t needed = 0;
+        for (const std::string& each : made_.service.links) {
+            needed +=
+                how_.uses_copy ? 0 : transfer::measure_tree(transfer::original_of(each)).bytes;
+        }
+        if (const std::uint64_t room = std::min(smallest_disk_bytes_, size_of_disk(disk));
+            room != 0 && needed > room - room / 20) {
+            return fail(
+                fmt::format(
+                    "the service's files take {} MiB, which do not fit a resource of {} MiB",
+                    (needed >> 20U) + 1, room >> 20U),
+                disk, "use a larger disk on each node");
+        }
+        const bool is_current =
+            existing_ == nullptr || run_to_end({{"drbdadm", "dstate", how_.resource}, {}, {}})
+                                        .output.starts_with("UpToDate");
+        return is_current
+                   ? check_content(disk, made_.service.mount(), how_.resource, existing_ == nullptr)
+                   : result<>{};
+    }
+
+    // A node of 0.3.0 refuses the newer statements, and lacks the programs of the shipped recipes.
+    static result<> check_releases(const task_outcomes& all, bool needs_newer) {
+        for (const auto& [node, outcome] : all) {
+            if (needs_newer && outcome.is_of_0_3) {
+                return fail("this service needs Lockstep 0.4.0 on all nodes", node,
+                            "upgrade this node first");
+            }
+        }
+        return {};
+    }
+
+    result<> compare_nodes(const task_outcomes& all) {
+        task_outcomes replicas = all;
+        std::erase_if(replicas, [this](const auto& each) {
+            return std::ranges::count(task().nodes, each.first) == 0;
+        });
+        bool names_differ = false;
+        for (const auto& [node, outcome] : replicas) {
+            if (!task().access.empty() && outcome.is_of_0_3) {
+                return fail("this node would let all users read " + task().access.begin()->first,
+                            node, "upgrade it to 0.4.0 or later");
+            }
+            names_differ |= !outcome.interface.empty() && outcome.interface != task().interface;
+            if (outcome.disk_bytes != 0) {
+                smallest_disk_bytes_ = std::min(smallest_disk_bytes_, outcome.disk_bytes);
+            }
+        }
+        if (names_differ) {
+            made_.service = recipe::without_interface(made_.service, how_.resource);
+        }
+        made_.warnings = differences_from(host_, replicas);
+        return problems_in(replicas).and_then([&] {
+            return check_releases(all, names_differ || made_.service.declared !=
+                                                           promoter::service_declarations{});
+        });
+    }
+
     result<> survey_nodes() {
         if (made_.is_configured) {
             return {};
@@ -246,17 +359,7 @@ private:
                 return fail("this node and one or two others must have such a disk", how_.disk,
                             "create it there; for other layouts, see drbd.conf(5)");
             }
-            std::erase_if(all, [this](const auto& each) {
-                return std::ranges::count(task().nodes, each.first) == 0;
-            });
-            for (const auto& [node, outcome] : all) {
-                if (!task().access.empty() && !outcome.sets_access) {
-                    return fail("this node would let all users read " +
-                                    task().access.begin()->first,
-                                node, "upgrade it to 0.4.0 or later");
-                }
-            }
-            return problems_in(all);
+            return compare_nodes(all);
         });
     }
 
@@ -330,6 +433,8 @@ private:
     resource_policy policy_;
     bool is_for_pacemaker_ = false;
     doctor::address_step address_;
+    std::string file_; // of the recipe
+    std::uint64_t smallest_disk_bytes_ = UINT64_MAX;
     add_plan made_;
 };
 
@@ -360,15 +465,20 @@ std::string add_plan::text() const {
     made += fmt::format("\nOn {}:\n  Create {} on {}, unless it has a file system.\n", it.nodes[0],
                         service.mount().type, service.mount().device);
     made += it.links.empty() ? ""
-                             : fmt::format("  Copy {} there. The originals stay on each node.\n",
-                                           fmt::join(it.links, ", "));
+                             : fmt::format("  Copy {} there{}. The originals stay on each node.\n",
+                                           fmt::join(it.links, ", "),
+                                           uses_copy ? ", unless it holds a copy" : "");
     for (const std::string& each : service.initializers) {
         made += fmt::format("  Run: {}\n", printable_line(settings::mask_command(each).text));
     }
-    return made + (is_for_pacemaker()
-                       ? "\nLoad into Pacemaker:\n" + quoted_block(crm_text)
-                       : "\nAdd to the resource in lockstep.conf, and apply that:\n" +
-                             quoted_block(settings::mask_secrets(service.services_text).text));
+    made +=
+        (is_for_pacemaker() ? "\nLoad into Pacemaker:\n" + quoted_block(crm_text)
+                            : "\nAdd to the resource in lockstep.conf, and apply that:\n" +
+                                  quoted_block(settings::mask_secrets(service.services_text).text));
+    for (const std::string& each : warnings) {
+        made += fmt::format("\nWarning: {}.\n", printable_line(each));
+    }
+    return made;
 }
 
 result<add_plan> plan_addition(const add_options& how, const std::string& host) {

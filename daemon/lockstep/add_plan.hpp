@@ -3,6 +3,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "daemon/lockstep/node_tasks.hpp"
 #include "daemon/recipe/recipe.hpp"
@@ -19,6 +20,7 @@ struct add_options {
     std::string directory;
     bool is_dry_run = false;
     bool is_confirmed = false;
+    bool uses_copy = false; // the files that the resource holds replace those of this node
 };
 
 struct add_plan {
@@ -30,6 +32,9 @@ struct add_plan {
     std::string crm_text;       // empty under lockstepd
     bool needs_record = false;  // of a new resource; doctor insists on it
     bool is_configured = false; // the manager has the service already, so its data are in place
+    bool uses_copy = false;
+    std::vector<std::string> warnings;
+    std::vector<std::string> units_before; // what to enable, to get the old service back
 
     bool is_for_pacemaker() const { return !crm_text.empty(); }
     std::string text() const;

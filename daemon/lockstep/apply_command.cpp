@@ -264,6 +264,10 @@ result<> apply_files(const apply_options& how) {
                     ? state.files_of(how.version)
                     : apply::collect({state.daemon.at("drbd-conf"), state.daemon.at("settings")}))
             .and_then([&](apply::file_set files) {
+                for (const auto& [path, content] : how.contents) {
+                    files.try_emplace(path, apply::stored_file{0644, {}}).first->second.content =
+                        content;
+                }
                 return check_and_apply(how, state, next_version(state, std::move(files)));
             });
     });

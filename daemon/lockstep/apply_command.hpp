@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
+#include <string>
 #include <vector>
 
 #include "kernel/base/error.hpp"
@@ -14,6 +16,8 @@ struct apply_options {
     bool is_confirmed = false;
     bool is_forced = false; // in spite of the errors that the checks find
     bool may_shrink = false;
+    // Installed in place of what this node has at these paths, which stays if the apply is refused.
+    std::map<std::string, std::string> contents{};
 };
 
 result<> apply_files(const apply_options& how);

@@ -1,5 +1,6 @@
 #include "daemon/lockstep/node_tasks.hpp"
 
+#include <fcntl.h>
 #include <grp.h>
 #include <net/if.h>
 #include <pwd.h>
@@ -10,6 +11,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <filesystem>
+#include <iterator>
 #include <random>
 #include <sstream>
 
@@ -20,10 +22,14 @@
 #include "agent/daemon_client/client.hpp"
 #include "agent/drbdadm/last_valid.hpp"
 #include "agent/drbdadm/load.hpp"
+#include "daemon/lockstep/system_units.hpp"
 #include "daemon/process/printable.hpp"
 #include "daemon/process/run_to_end.hpp"
+#include "daemon/recipe/service_texts.hpp"
 #include "daemon/resources/resource_policy.hpp"
+#include "daemon/setup/network.hpp"
 #include "daemon/setup/plan.hpp"
+#include "daemon/transfer/data_links.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/base/text_file.hpp"
@@ -37,9 +43,9 @@ namespace lockstep::daemon {
 // A node of an earlier release sends fewer fields.
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(node_task, action, resource, nodes, disk, minor,
                                                 interface, packages, links, enabled, disabled,
-                                                files, access)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(task_outcome, has_disk, problems, owners,
-                                                sets_access)
+                                                files, access, network, started, required, owners)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(task_outcome, has_disk, problems, owners, is_of_0_3,
+                                                interface, disk_bytes, versions, locales)
 
 namespace {
 
@@ -72,14 +78,27 @@ void note_owner(const std::filesystem::path& path, task_outcome& into) {
     // NOLINTEND(concurrency-mt-unsafe)
 }
 
-// While a link is up, the node's own files have the suffix.
 void note_owners_below(const std::string& link, task_outcome& into) {
     std::error_code ignored; // a missing path has no owners
-    const std::string path =
-        std::filesystem::exists(link + ".drbdlinks", ignored) ? link + ".drbdlinks" : link;
+    const std::string path = transfer::original_of(link);
     note_owner(path, into);
     for (const auto& each : std::filesystem::directory_iterator(path, ignored)) {
         note_owner(each.path(), into);
+    }
+}
+
+// The node may have the account without having any of its files.
+void note_account(const std::string& owner, task_outcome& into) {
+    const std::string name = owner.substr(owner.find(' ') + 1);
+    // NOLINTBEGIN(concurrency-mt-unsafe): this program has one thread
+    const passwd* const user = owner.starts_with("user ") ? ::getpwnam(name.c_str()) : nullptr;
+    const group* const its = owner.starts_with("group ") ? ::getgrnam(name.c_str()) : nullptr;
+    // NOLINTEND(concurrency-mt-unsafe)
+    if (user == nullptr && its == nullptr) {
+        into.problems.push_back(fmt::format(
+            "there is no {}, which owns files of the service: create it with the same id", owner));
+    } else {
+        into.owners[owner] = user != nullptr ? user->pw_uid : its->gr_gid;
     }
 }
 
@@ -134,31 +153,22 @@ public:
         made_.has_disk = std::filesystem::is_block_file(task_.disk, ignored);
         if (made_.has_disk) {
             note(setup::examine_disk(disk_use()));
+            made_.disk_bytes = size_of_disk(task_.disk);
         }
-        note(check_packages(task_.packages));
-        if (::if_nametoindex(task_.interface.c_str()) == 0) {
-            made_.problems.push_back("there is no interface " + task_.interface);
-        }
-        for (const auto& [path, text] : task_.files) {
-            if (read_file_unchanged(path).value_or(text) != text) {
-                made_.problems.push_back(path + " exists with different content: move it away");
-            }
-        }
-        made_.sets_access = true;
-        for (const auto& [path, access] : task_.access) {
-            note(group_of(access));
-        }
-        for (const std::string& each : task_.links) {
-            note_owners_below(each, made_);
-        }
+        made_.is_of_0_3 = false;
+        survey_software();
+        survey_interface();
+        survey_files();
+        survey_units();
         return made_;
     }
 
     task_outcome prepare() {
         if (std::ranges::count(task_.nodes, drbdadm::node_name()) != 0) {
-            note(bring_up().and_then([this] { return write_files(); }).and_then([this] {
-                return switch_units();
-            }));
+            note(bring_up()
+                     .and_then([this] { return write_files(); })
+                     .and_then([this] { return make_parents(); })
+                     .and_then([this] { return switch_units(); }));
         }
         return made_;
     }
@@ -168,6 +178,81 @@ private:
         if (!outcome) {
             made_.problems.push_back(outcome.error().text());
         }
+    }
+
+    void survey_interface() {
+        const auto found = setup::network_of(task_.network, {});
+        made_.interface = found ? found->interface : task_.interface;
+        if (::if_nametoindex(made_.interface.c_str()) == 0) {
+            made_.problems.push_back(
+                task_.network.empty() ? "there is no interface " + task_.interface : found.error().text());
+        }
+    }
+
+    // An earlier run may have found other links.
+    void survey_files() {
+        for (const auto& [path, text] : task_.files) {
+            const std::string present = read_file_unchanged(path).value_or(text);
+            const bool is_ours = path == recipe::links_file_of(task_.resource) &&
+                                 present.starts_with(text.substr(0, text.find("\nlink(")));
+            if (present != text && !is_ours) {
+                made_.problems.push_back(path + " exists with different content: move it away");
+            }
+        }
+        for (const auto& [path, access] : task_.access) {
+            note(group_of(access));
+        }
+        for (const std::string& each : task_.links) {
+            note_owners_below(each, made_);
+            note(transfer::check_mounts(each));
+        }
+        for (const std::string& each : task_.owners) {
+            note_account(each, made_);
+        }
+    }
+
+    void survey_units() {
+        for (const std::string& each : units_with(task_.required, "LoadState", "not-found")) {
+            made_.problems.push_back(
+                fmt::format("systemd has no unit {}, which a step runs", each));
+        }
+        for (const std::string& each : services_left_down(stopped_units(), task_.started)) {
+            made_.problems.push_back(
+                fmt::format("{} would stop together with the service, and stay down: stop it "
+                            "first, or give it a step in the recipe",
+                            each));
+        }
+    }
+
+    void survey_software() {
+        note(check_packages(task_.packages));
+        for (const std::string& each : task_.packages) {
+            made_.versions[each] =
+                run_to_end({{"dpkg-query", "--show", "--showformat=${Version}", each}, {}, {}})
+                    .output;
+        }
+        std::istringstream names(run_to_end({{"locale", "--all-locales"}, {}, {}}).output);
+        made_.locales = {std::istream_iterator<std::string>(names), {}};
+    }
+
+    std::vector<std::string> stopped_units() const {
+        std::vector<std::string> all = task_.disabled;
+        all.insert(all.end(), task_.started.begin(), task_.started.end());
+        return all;
+    }
+
+    // Only the first node may have the directories above a data path.
+    result<> make_parents() const {
+        const mode_t mask = ::umask(022);
+        result<> done;
+        for (const std::filesystem::path each : task_.links) {
+            std::error_code failed;
+            std::filesystem::create_directories(each.parent_path(), failed);
+            done =
+                failed ? fail_errno(failed.value(), "cannot be created", each.parent_path()) : done;
+        }
+        ::umask(mask);
+        return done;
     }
 
     static result<> run(const setup::command& words) {
@@ -215,7 +300,7 @@ private:
 
     // Each reload of systemd takes long, so there is one, and it comes last.
     result<> switch_units() const {
-        if (!std::filesystem::exists("/run/systemd/system")) {
+        if (!has_systemd() || task_.files.empty()) {
             return {};
         }
         setup::command enable = {"systemctl", "--no-reload", "enable"};
@@ -228,6 +313,10 @@ private:
                     return run({"systemctl", "--no-reload", "disable", "--now", unit});
                 });
             }
+        }
+        // A helper of the service would change its files during the copy.
+        for (const std::string& unit : units_with(task_.started, "ActiveState", "active")) {
+            done = done.and_then([&] { return run({"systemctl", "stop", unit}); });
         }
         return done.and_then([] {
                        return run({"systemctl", "daemon-reload"});
@@ -310,6 +399,49 @@ std::vector<error> differing_owners(const task_outcomes& all) {
         }
     }
     return found;
+}
+
+std::vector<std::string> owners_of(const std::vector<std::string>& links) {
+    task_outcome found;
+    for (const std::string& each : links) {
+        note_owners_below(each, found);
+    }
+    std::vector<std::string> names;
+    for (const auto& [name, id] : found.owners) {
+        names.push_back(name);
+    }
+    return names;
+}
+
+std::vector<std::string> differences_from(const std::string& first, const task_outcomes& all) {
+    constexpr std::size_t named_locales_max = 10;
+    std::vector<std::string> found;
+    const task_outcome& model = all.at(first);
+    for (const auto& [node, outcome] : all) {
+        for (const auto& [package, version] : model.versions) {
+            if (const auto its = outcome.versions.find(package);
+                its != outcome.versions.end() && its->second != version) {
+                found.push_back(fmt::format(
+                    "{} has {} {}, and {} has {}. A server may refuse the files of another version",
+                    first, package, version, node, its->second));
+            }
+        }
+        std::vector<std::string> missing;
+        std::ranges::set_difference(model.locales, outcome.locales, std::back_inserter(missing));
+        if (!outcome.is_of_0_3 && !missing.empty()) {
+            missing.resize(std::min(missing.size(), named_locales_max));
+            found.push_back(
+                fmt::format("{} lacks locales that {} has, such as {}. A database that uses one "
+                            "cannot be opened there: run dpkg-reconfigure locales",
+                            node, first, fmt::join(missing, ", ")));
+        }
+    }
+    return found;
+}
+
+std::uint64_t size_of_disk(const std::string& path) {
+    const owned_fd disk(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    return static_cast<std::uint64_t>(std::max<off_t>(::lseek(disk.get(), 0, SEEK_END), 0));
 }
 
 result<> problems_in(const task_outcomes& all) {

@@ -24,6 +24,7 @@
 #include "daemon/doctor/report.hpp"
 #include "daemon/fencing/settings.hpp"
 #include "daemon/lockstep/add_command.hpp"
+#include "daemon/lockstep/add_server.hpp"
 #include "daemon/lockstep/apply_command.hpp"
 #include "daemon/lockstep/apply_here.hpp"
 #include "daemon/lockstep/new_addresses.hpp"
@@ -70,6 +71,8 @@ void add_addition(CLI::App& program, daemon::add_options& into) {
                      "for a new resource: each node that has it gets a replica");
     made->add_option("--interface", into.interface, "by default the one in the address's network");
     made->add_option("--directory", into.directory, "for the mount; by default /srv/RESOURCE");
+    made->add_flag("--use-copy", into.uses_copy,
+                   "serves the files that the resource holds already");
     made->add_flag("--yes", into.is_confirmed, "does not ask");
     made->add_flag("--dry-run", into.is_dry_run, "shows the plan, and changes nothing");
 }
@@ -202,6 +205,11 @@ int run_doctor(const doctor_options& how) {
         for (const error& each : daemon::differing_owners(
                  daemon::run_on_all_nodes({"owners"}).value_or(daemon::task_outcomes{}))) {
             found.error(each.where, each.what, each.remedy);
+        }
+    }
+    if (how.files.lockstep == daemon::setup_files().lockstep) {
+        for (const error& each : daemon::warnings_of_recipes()) {
+            found.warning(each.where, each.what, each.remedy);
         }
     }
     if (!how.as_json) {

@@ -181,6 +181,9 @@ result<> take_services(const statement& of, std::string_view text, const std::st
 }
 
 result<> take(const statement& of, recipe& into) {
+    for (std::size_t at = 1; of.name() == "link" && at < of.words.size(); ++at) {
+        into.link_places.try_emplace(of.words[at], of.where);
+    }
     if (of.name() == "disable" || of.name() == "link") {
         return take_list(of, of.name() == "link" ? into.links : into.disabled);
     }

@@ -23,6 +23,7 @@ struct file_access {
 struct recipe {
     std::vector<std::string> disabled; // units
     std::vector<std::string> links;
+    values link_places;                        // FILE:LINE, by link
     std::map<std::string, std::string> files;  // for each node with a disk, by path
     std::map<std::string, file_access> access; // of those files for which it is not the default
     std::vector<std::string> initializers;     // shell commands, run with the links in place

@@ -130,6 +130,30 @@ result<std::string> with_services(const std::string& bytes, const std::string& f
                 "remove its block 'services'");
 }
 
+// Other steps and comments may have the same words, so the parser judges each candidate.
+recipe without_interface(recipe what, const std::string& resource) {
+    std::string& text = what.services_text;
+    for (std::size_t number = 0; number < what.steps.size(); ++number) {
+        const std::string interface =
+            what.steps[number].address.value_or(promoter::service_address{}).interface;
+        for (std::size_t at = 0;
+             !interface.empty() && (at = text.find(" " + interface, at)) != std::string::npos;
+             ++at) {
+            const std::string shorter = std::string(text).erase(at, interface.size() + 1);
+            const auto steps = settings::parse_document(shorter, {}).and_then([&](const auto& all) {
+                return promoter::parse_services(all.at(0), resource);
+            });
+            if (steps && steps->size() == what.steps.size() && (*steps)[number].address &&
+                (*steps)[number].address->interface.empty()) {
+                text = shorter;
+                what.steps[number] = (*steps)[number];
+                break;
+            }
+        }
+    }
+    return what;
+}
+
 std::string group_of(const std::string& resource) {
     return resource + "-service";
 }

@@ -20,6 +20,9 @@ std::map<std::string, std::string> node_files(const recipe& what, const std::str
 result<std::string> with_services(const std::string& bytes, const std::string& file,
                                   const recipe& what, const std::string& resource);
 
+// With steps `address` that name no interface, for nodes that name it differently.
+recipe without_interface(recipe what, const std::string& resource);
+
 std::string group_of(const std::string& resource);
 std::string primitive_name(const recipe& what, const std::string& resource, std::size_t step);
 // For `crm configure load`: the steps as a group on the promoted instance of `clone`.

@@ -1,6 +1,7 @@
 // Recipes, and the configuration that they stand for.
 #include <filesystem>
 
+#include "daemon/recipe/recipe_check.hpp"
 #include "daemon/recipe/recipe_reader.hpp"
 #include "daemon/recipe/service_texts.hpp"
 #include "kernel/base/text_file.hpp"
@@ -45,6 +46,9 @@ void each_shipped_recipe_serves_both_managers(void**) {
                      .at("/etc/systemd/system/pacemaker.service.d/a.conf"),
                  ".service");
         assert_true(read.access.empty());
+        assert_int_equal(read.declared.data_paths.size(), 1);
+        assert_int_equal(recipe::health_checks(read).size(), 1);
+        contains(recipe::without_interface(read, "a").services_text, "address fd00::1/64;");
         ++count;
     }
     assert_int_equal(count, 5);
@@ -141,6 +145,25 @@ void a_file_with_a_secret_is_for_root_unless_the_recipe_says_otherwise(void**) {
     assert_false(made.access.contains("/plain"));
 }
 
+void optional_and_own_units_are_not_required(void**) {
+    const auto read = recipe::parse_recipe(
+                          "file /etc/systemd/system/own@.service x;\nservices { mount /d /m ext4;"
+                          "ocf lockstep:service { units \"-maybe main\"; } unit own@one; }",
+                          "f", "a")
+                          .value();
+    assert_true(recipe::required_units(read) == std::vector<std::string>{"main.service"});
+}
+
+void a_unit_must_not_start_before_its_links(void**) {
+    const auto read =
+        recipe::parse_recipe("disable web.service; link /w;\nservices { mount /d /m ext4;\n"
+                             "unit web; links /etc/drbdlinks-a.conf; }",
+                             "f", "a")
+            .value();
+    contains(recipe::check_steps(read, "/d", "a").error().text(),
+             "f:3: web.service would start before");
+}
+
 void the_services_go_into_the_section_and_all_else_stays(void**) {
     const auto read = recipe::parse_recipe(mount_only, "f", "a").value();
     const auto changed = [&read](const char* text) {
@@ -166,6 +189,8 @@ int main() {
         cmocka_unit_test(a_variable_is_filled_in_or_refused),
         cmocka_unit_test(any_line_ends_will_do),
         cmocka_unit_test(a_file_with_a_secret_is_for_root_unless_the_recipe_says_otherwise),
+        cmocka_unit_test(optional_and_own_units_are_not_required),
+        cmocka_unit_test(a_unit_must_not_start_before_its_links),
         cmocka_unit_test(the_services_go_into_the_section_and_all_else_stays),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
