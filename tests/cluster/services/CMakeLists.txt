@@ -1,6 +1,9 @@
 # Creating a cluster, and adding, changing and relating its services.
 lockstep_scenarios(add 600 add_scenarios.py)
 lockstep_scenarios(add_pacemaker 600 add_scenarios.py pacemaker)
+lockstep_scenarios(add_existing_servers 900 existing_server_scenarios.py lockstepd)
+lockstep_scenarios(add_existing_servers_pacemaker 600 existing_server_scenarios.py pacemaker)
+lockstep_scenarios(add_existing_own_server 600 existing_server_scenarios.py own)
 lockstep_scenarios(apply 600 apply_scenarios.py)
 lockstep_scenarios(mistake 600 mistake_scenarios.py)
 lockstep_scenarios(facts 600 facts_scenarios.py)
