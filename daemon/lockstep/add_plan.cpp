@@ -180,6 +180,16 @@ private:
         return configured_.pacemaker ? configured_.pacemaker->clone_of(how_.resource) : nullptr;
     }
 
+    // A recipe of another release may have another health check.
+    bool is_recipe_of(const std::vector<promoter::service_step>& steps) const {
+        const auto is_like = [&steps](const recipe::recipe& each) {
+            return promoter::are_same(recipe::without_checks(steps),
+                                      recipe::without_checks(each.steps));
+        };
+        return is_like(made_.service) ||
+               is_like(recipe::without_interface(made_.service, how_.resource));
+    }
+
     result<> compare_with_manager() {
         made_.is_configured =
             is_for_pacemaker_
@@ -187,10 +197,7 @@ private:
                                                recipe::group_of(how_.resource)) != nullptr
                 : !policy_.services.empty();
         if (made_.is_configured) {
-            return is_for_pacemaker_ || promoter::are_same(policy_.services, made_.service.steps) ||
-                           promoter::are_same(
-                               policy_.services,
-                               recipe::without_interface(made_.service, how_.resource).steps)
+            return is_for_pacemaker_ || is_recipe_of(policy_.services)
                        ? result<>{}
                        : fail("lockstep.conf has other services for this resource", how_.resource,
                               "take another name, or edit that file and run lockstep apply");

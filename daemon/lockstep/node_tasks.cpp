@@ -184,8 +184,8 @@ private:
         const auto found = setup::network_of(task_.network, {});
         made_.interface = found ? found->interface : task_.interface;
         if (::if_nametoindex(made_.interface.c_str()) == 0) {
-            made_.problems.push_back(
-                task_.network.empty() ? "there is no interface " + task_.interface : found.error().text());
+            const std::string missing = "there is no interface " + task_.interface;
+            made_.problems.push_back(task_.network.empty() ? missing : found.error().text());
         }
     }
 

@@ -104,4 +104,14 @@ std::vector<health_check> health_checks(const recipe& what) {
     return all;
 }
 
+std::vector<service_step> without_checks(std::vector<service_step> steps) {
+    for (service_step& step : steps) {
+        if (!service_parameter(step, "check").empty()) {
+            std::erase_if(std::get<promoter::agent_step>(step.what).parameters,
+                          [](const auto& each) { return each.first == "check"; });
+        }
+    }
+    return steps;
+}
+
 } // namespace lockstep::recipe

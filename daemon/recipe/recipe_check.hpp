@@ -24,5 +24,6 @@ struct health_check {
 
 // Those of the steps `ocf lockstep:service`.
 std::vector<health_check> health_checks(const recipe& what);
+std::vector<promoter::service_step> without_checks(std::vector<promoter::service_step> steps);
 
 } // namespace lockstep::recipe

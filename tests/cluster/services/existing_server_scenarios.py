@@ -104,11 +104,12 @@ def mariadb_moves_with_its_binary_log_and_its_redo_log(site):
         install -d -o mysql /var/log/mysql /redo; mv /var/lib/mysql/ib_logfile0 /redo
         sed -i 's/^#log_bin/log_bin/' /etc/mysql/mariadb.conf.d/50-server.cnf
         printf '[mysqld]\\ninnodb_log_group_home_dir = /redo\\ninnodb_log_file_size = 8M\\n' >/etc/mysql/conf.d/site.cnf
+        printf '[mysqld]\\ninnodb_flush_log_at_trx_commit = 0\\n' >/etc/mysql/mariadb.conf.d/99-fast.cnf
         systemctl start mariadb
         mariadb -e "create database shop; grant all on shop.* to client identified by 'x';
                     create table shop.t (n int); insert into shop.t values (1)" """, seconds=120)
     add(site, "maria", "mariadb", saying=("/var/log/mysql", "/redo"))
-    same(client_mariadb(site, "insert into t values (2); select count(*) from t"), "2\n")
+    same(client_mariadb(site, "insert into t values (2); select count(*), @@innodb_flush_log_at_trx_commit from t"), "2\t1\n")
 
 
 def samba_moves_with_its_share_and_binds_the_service_address(site):
@@ -281,6 +282,7 @@ def each_node_finds_its_own_interface(site):
     remove_services(site)
     add(site, "notes", "notes", "--use-copy", address="10.79.0.100", saying=("address 10.79.0.100/24;",))
     has(site.alpha.run("ip", "address", "show", "to-alpha"), "10.79.0.100/24")
+    site.alpha.shell("sed -i s,/run/ill,/run/sick, /etc/lockstep/recipes/notes.conf")  # as in another release
     has(try_add(site, "notes", "notes", "--yes", address="10.79.0.100").stdout, "has its service already")
     lose_alpha(site, "notes")
     until(lambda: "replicated" in served_text(site.beta, "10.79.0.100"), "beta serves the text", 60)
