@@ -126,7 +126,7 @@ def the_package_installs_without_anything_else(machine):
 
 def every_program_of_it_runs(machine):
     programs = [each for each in sorted(machine.installed)
-                if each.startswith(("/usr/sbin/", "/usr/lib/lockstep/"))]
+                if each.startswith(("/usr/sbin/", "/usr/lib/lockstep/")) and "/recipes" not in each]  # these are scripts
     expect(len(programs) >= 4, f"only {programs} are installed")
     for each in programs:
         loaded = machine.run(f"ldd {each}")
