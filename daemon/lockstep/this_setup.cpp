@@ -34,6 +34,7 @@
 #include "daemon/mounts/mount_table.hpp"
 #include "daemon/process/run_to_end.hpp"
 #include "daemon/promoter/address_claims.hpp"
+#include "daemon/promoter/address_network.hpp"
 #include "daemon/promoter/collective_unit.hpp"
 #include "daemon/resources/resource_policy.hpp"
 #include "daemon/settings/secrets.hpp"
@@ -386,7 +387,8 @@ private:
                     continue;
                 }
                 const promoter::service_address& it = *step.address;
-                made_.addresses.push_back({step.where, name, it.address, it.prefix, it.interface});
+                made_.addresses.push_back(
+                    {step.where, name, it.address, it.prefix, promoter::interface_of(it)});
                 if (!is_root_on_that_host()) {
                     continue;
                 }

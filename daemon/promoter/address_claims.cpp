@@ -17,6 +17,7 @@
 
 #include <fmt/format.h>
 
+#include "daemon/promoter/address_network.hpp"
 #include "daemon/settings/ip_address.hpp"
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/control/protocol/runtime_directory.hpp"
@@ -131,7 +132,12 @@ result<> check_owner(const service_address& address) {
 
 result<> check_interface(const service_address& address) {
     // "eth0:1" is eth0 with a label.
-    const std::string name = address.interface.substr(0, address.interface.find(':'));
+    const std::string label = interface_of(address);
+    if (label.empty()) {
+        return fail("the node has no interface in the network of this address", {},
+                    "correct the address, or name an interface");
+    }
+    const std::string name = label.substr(0, label.find(':'));
     if (::if_nametoindex(name.c_str()) == 0 && errno == ENODEV) {
         return fail("the node has no interface " + name, {}, "name one that ip link lists");
     }
