@@ -394,6 +394,7 @@ const std::vector<command_info>& commands() {
         {"set-max-peers", "{max_peers}", false, false, true},
         {"check-max-peers", "{max_peers}", false, false, false},
         {"roll-back", "{data_device} {undo_file}", false, false, true},
+        {"await-discard", "{node_mask}", false, false, true},
         {"repair-md", nullptr, false, false, true},
         {"dump-superblock", nullptr, false, false, false},
         {"hexdump-superblock", nullptr, false, false, false},

@@ -1,25 +1,24 @@
-// roll-back: returns an Inconsistent sync target to the state before its resync. The superblock is
-// written last, so an interrupted run can be repeated.
+// The steps of a takeover that change a detached disk. roll-back returns it to its rollback point.
+// await-discard stores which nodes the takeover leaves behind.
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
+#include <charconv>
 #include <cstring>
 
 #include <fmt/format.h>
 
 #include "agent/drbdmeta/commands.hpp"
 #include "kernel/base/owned_fd.hpp"
+#include "kernel/format/roll_back.hpp"
 #include "kernel/format/undo_file.hpp"
 
 namespace lockstep::drbdmeta {
 
 namespace {
-
-// In a mesh, such a disk ranks below all that the Primary has waited for.
-constexpr std::uint64_t position_asynchronous = 2;
 
 tl::unexpected<error> stop_errno(const std::string& path, const char* what) {
     return stop(10, fmt::format("{}: {}: {}\n", path, what, std::strerror(errno)));
@@ -54,8 +53,9 @@ result<> each_saved_block(const owned_fd& file, const std::string& path, Use use
     return {};
 }
 
+// Calls `prepare` when the whole file has proved to be good.
 result<> restore_blocks(const std::string& path, std::uint64_t id, const std::string& device,
-                        std::uint64_t device_bytes) {
+                        std::uint64_t device_bytes, const auto& prepare) {
     const owned_fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
     std::array<std::byte, format::undo_header_bytes> head{};
     if (!file.valid() || ::flock(file.get(), LOCK_SH) != 0 ||
@@ -83,6 +83,9 @@ result<> restore_blocks(const std::string& path, std::uint64_t id, const std::st
     if (!disk.valid()) {
         return stop_errno(device, "cannot be opened");
     }
+    if (auto prepared = prepare(); !prepared) {
+        return prepared;
+    }
     // The engine has bypassed the cache, which may have old neighbours of these blocks.
     ::posix_fadvise(disk.get(), 0, 0, POSIX_FADV_DONTNEED);
     return each_saved_block(
@@ -99,23 +102,6 @@ result<> restore_blocks(const std::string& path, std::uint64_t id, const std::st
         .and_then([&] {
             return ::fsync(disk.get()) == 0 ? result<>{} : stop_errno(device, "cannot be flushed");
         });
-}
-
-// The target has adopted the generations of its source, and must not pass for newer than it is.
-void restore_generation(format::superblock_v09& block, std::uint64_t uuid) {
-    const auto is_restored = [uuid](std::uint64_t each) { return each >> 1U == uuid >> 1U; };
-    if (!is_restored(block.uuids.current) && block.position != 0) {
-        const auto* const found = std::ranges::find_if(block.past, is_restored);
-        const auto dropped = std::min(found - block.past.data() + 1, std::ssize(block.past));
-        std::fill(std::shift_left(block.past.begin(), block.past.end(), dropped), block.past.end(),
-                  0);
-    }
-    block.uuids.current = uuid;
-    block.uuids.bitmap = block.unbroken_sync = 0;
-    block.position = block.position != 0 ? position_asynchronous : 0;
-    for (format::peer_record& peer : block.peers) {
-        peer.bitmap_uuid = 0;
-    }
 }
 
 } // namespace
@@ -137,24 +123,41 @@ outcome roll_back(const session& with) {
     if (!opened->al_clean()) {
         return stop(10, "the activity log is not applied; run apply-al first\n");
     }
-    // A volume whose resync has ended is consistent, but must not be used if this run is cut off.
-    block.flags &= ~(format::md_flag::consistent | format::md_flag::was_up_to_date);
-    opened->ask_for_full_sync();
-    const auto restored =
-        opened->write_superblock()
-            .and_then([&] {
-                return restore_blocks(
-                    format::rollback_path(with.call.arguments[1], point.rollback_id),
-                    point.rollback_id, with.call.arguments[0],
-                    block.la_size_sectors * format::sector_bytes);
-            })
-            .and_then([&] {
-                opened->checkpoints.valid_for = {block.uuids.current, point.rollback_uuid};
-                restore_generation(block, point.rollback_uuid);
-                block.flags |= format::md_flag::consistent;
-                return opened->write_superblock();
-            });
-    return restored.map([] { return 0; });
+    const auto prepare = [&] {
+        format::begin_roll_back(block, opened->checkpoints);
+        opened->ask_for_full_sync();
+        return opened->write_superblock();
+    };
+    return restore_blocks(format::rollback_path(with.call.arguments[1], point.rollback_id),
+                          point.rollback_id, with.call.arguments[0],
+                          block.la_size_sectors * format::sector_bytes, prepare)
+        .and_then([&] {
+            format::finish_roll_back(block, opened->checkpoints);
+            return opened->write_superblock();
+        })
+        .map([] { return 0; });
+}
+
+outcome await_discard(const session& with) {
+    with.expect_arguments(1);
+    const std::string given = with.call.arguments.empty() ? "" : with.call.arguments[0];
+    std::uint32_t nodes = 0;
+    const auto [end, problem] = std::from_chars(given.data(), given.data() + given.size(), nodes);
+    if (problem != std::errc{} || end != given.data() + given.size()) {
+        return stop(20, "await-discard needs a decimal mask of node ids; 0 awaits no node\n");
+    }
+    auto opened = with.open_valid();
+    if (!opened) {
+        return tl::unexpected(opened.error());
+    }
+    if (!opened->al_clean()) {
+        return stop(10, "the activity log is not applied; run apply-al first\n");
+    }
+    const std::uint64_t uuid = opened->block.uuids.current;
+    opened->checkpoints = opened->checkpoints.checked_against(uuid);
+    opened->checkpoints.valid_for = {uuid, uuid};
+    opened->checkpoints.awaited_discards = nodes;
+    return opened->write_superblock().map([] { return 0; });
 }
 
 } // namespace lockstep::drbdmeta

@@ -42,6 +42,7 @@ constexpr std::array handlers = {
     handler{"set-max-peers", set_max_peers},
     handler{"check-max-peers", set_max_peers},
     handler{"roll-back", roll_back},
+    handler{"await-discard", await_discard},
     handler{"repair-md", repair_md},
     handler{"dump-superblock", dump_superblock},
     handler{"hexdump-superblock", dump_superblock},

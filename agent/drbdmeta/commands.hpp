@@ -43,6 +43,7 @@ outcome check_resize(const session& with);
 outcome repair_md(const session& with);
 outcome dump_superblock(const session& with);
 outcome roll_back(const session& with);
+outcome await_discard(const session& with);
 outcome forget_peer(const session& with);
 outcome set_max_peers(const session& with);
 

@@ -137,6 +137,15 @@ json connection_json(const control::snapshot& whole, const control::connection_s
                 {"peer-read-lease", from.peer_read_lease_ms},
                 {"paths", paths_json(from)},
                 {"peer_devices", peer_devices}};
+    if (from.net.protocol == options::protocol::a) {
+        all["copy"] = state::name(whole.copy.state);
+        all["copy-since"] = whole.copy.since;
+        all["peer-copy"] = state::name(from.peer_copy.state);
+        all["peer-copy-since"] = from.peer_copy.since;
+    }
+    if (from.awaits_discard) {
+        all["awaits-discard"] = true;
+    }
     if (!from.security_warning.empty()) {
         all["security-warning"] = from.security_warning;
     }

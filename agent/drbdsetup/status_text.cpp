@@ -250,6 +250,13 @@ void painter::connection(const control::connection_snapshot& shown) {
         field(6, "read-lease", shown.read_lease_ms);
         field(6, "peer-read-lease", shown.peer_read_lease_ms);
     }
+    if (style_.statistics && shown.net.protocol == options::protocol::a) {
+        field(6, "copy", state::name(from_.copy.state));
+        field(6, "peer-copy", state::name(shown.peer_copy.state));
+    }
+    if (shown.awaits_discard) {
+        field(6, "awaits-discard", "yes");
+    }
     out_.end_line();
     tell_reason(shown.link_waits_for);
     tell_reason(shown.security_warning);

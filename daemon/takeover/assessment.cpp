@@ -13,10 +13,33 @@ using control::connection_snapshot;
 using control::volume_snapshot;
 using state::disk;
 
+// An engine of 0.3.0 has a point only for each volume that is being resynced.
+static state::copy_state copy_state_here(const control::snapshot& state) {
+    if (state.copy.state != state::copy_state::unknown) {
+        return state.copy.state;
+    }
+    if (std::ranges::none_of(state.volumes, [](const volume_snapshot& each) {
+            return each.state.disk == disk::inconsistent;
+        })) {
+        return state::copy_state::consistent;
+    }
+    return std::ranges::all_of(state.volumes, &volume_snapshot::rollback_id)
+               ? state::copy_state::has_rollback
+               : state::copy_state::not_saved;
+}
+
 bool needs_rollback(const control::snapshot& state) {
-    return std::ranges::any_of(state.volumes, [](const volume_snapshot& each) {
-        return each.state.disk == disk::inconsistent;
-    });
+    return state::needs_rollback(copy_state_here(state));
+}
+
+std::uint32_t lost_nodes(const control::snapshot& state) {
+    std::uint32_t nodes = 0;
+    for (const connection_snapshot& each : state.connections) {
+        if (!each.is_linked()) {
+            nodes |= each.peer && state.is_mesh ? 1U << each.peer->node_id : ~0U;
+        }
+    }
+    return nodes;
 }
 
 static result<> check_peers(const control::snapshot& state) {
@@ -41,7 +64,7 @@ static result<> check_peers(const control::snapshot& state) {
                            each.state.peer_disk == disk::up_to_date;
                 });
         });
-    if (has_source && needs_rollback(state)) {
+    if (has_source && copy_state_here(state) != state::copy_state::consistent) {
         return fail("a connected node has newer data, and this disk is being resynced from it", {},
                     "wait for the end of the resync, or promote that node");
     }
@@ -54,16 +77,18 @@ static result<> check_disks(const control::snapshot& state) {
             return fail(fmt::format("volume {} has no disk here", each.volume), {},
                         "run drbdadm attach, or take over on a node with a disk");
         }
-        if (each.state.disk == disk::inconsistent && each.rollback_id == 0) {
-            return fail(fmt::format("volume {} is Inconsistent, and the blocks that its resync has "
-                                    "overwritten were not saved",
-                                    each.volume),
-                        {},
-                        "restore a backup; drbdadm primary --force would use a mixture of old and "
-                        "new blocks");
-        }
     }
-    return {};
+    const state::copy_state copy = copy_state_here(state);
+    if (state::is_usable(copy)) {
+        return {};
+    }
+    const std::string since =
+        state.copy.since == 0 ? ""
+                              : fmt::format(" since {:%F %T %Z}",
+                                            local_time(static_cast<std::time_t>(state.copy.since)));
+    return fail(fmt::format("this copy is unusable{}: {}", since, state::text(copy)), {},
+                "restore a backup; drbdadm primary --force would use a mixture of old and new "
+                "blocks");
 }
 
 static std::string loss_of(const control::snapshot& state, std::uint64_t now) {
@@ -90,10 +115,11 @@ result<std::string> assess(const control::snapshot& state, bool promotes, std::u
             if (!promotes && !needs_rollback(state)) {
                 return fail("all disks are consistent, so there is nothing to roll back");
             }
-            std::string text = needs_rollback(state)
-                                   ? "A resync was interrupted. The disks return to their last "
-                                     "consistent state, and the next resync is a full one.\n"
-                                   : "The disks are consistent.\n";
+            std::string text =
+                needs_rollback(state)
+                    ? "A resync was interrupted, or was due. All disks return to their last "
+                      "consistent state, and the next resync is a full one.\n"
+                    : "The disks are consistent.\n";
             text += loss_of(state, now);
             if (promotes) {
                 text += fmt::format("This node disconnects from the nodes that it cannot reach{}, "

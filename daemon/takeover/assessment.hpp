@@ -9,6 +9,8 @@
 namespace lockstep::takeover {
 
 bool needs_rollback(const control::snapshot& state);
+// The mask of the node ids that a takeover leaves behind.
+std::uint32_t lost_nodes(const control::snapshot& state);
 
 // An error: the command must not run. Else the sentences that say what it would do. `now` is in
 // seconds since 1970.

@@ -36,17 +36,19 @@ std::vector<words> steps_for(const control::snapshot& state, bool promotes) {
                                       : words{"drbdadm", "disconnect", state.resource});
         }
     }
-    if (takeover::needs_rollback(state)) {
-        steps.push_back({"drbdadm", "detach", state.resource});
-        for (const control::volume_snapshot& each : state.volumes) {
-            if (each.rollback_id != 0) {
-                steps.push_back(meta_command(state, each, {"apply-al"}));
-                steps.push_back(
-                    meta_command(state, each, {"roll-back", each.backing_device, each.undo_file}));
-            }
+    steps.push_back({"drbdadm", "detach", state.resource});
+    for (const control::volume_snapshot& each : state.volumes) {
+        steps.push_back(meta_command(state, each, {"apply-al"}));
+        if (takeover::needs_rollback(state)) {
+            steps.push_back(
+                meta_command(state, each, {"roll-back", each.backing_device, each.undo_file}));
         }
-        steps.push_back({"drbdadm", "attach", state.resource});
+        if (promotes) {
+            steps.push_back(meta_command(
+                state, each, {"await-discard", std::to_string(takeover::lost_nodes(state))}));
+        }
     }
+    steps.push_back({"drbdadm", "attach", state.resource});
     if (promotes && state.is_mesh) {
         steps.push_back({"drbdsetup", "resource-options", state.resource, "--quorum=off"});
     }

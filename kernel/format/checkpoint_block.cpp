@@ -65,6 +65,10 @@ void each_scalar(auto& value, auto use) {
     use(value.complete_until);
     use(value.rollback_id);
     use(value.rollback_uuid);
+    use(value.is_rolled_back);
+    use(value.unusable_reason);
+    use(value.unusable_since);
+    use(value.awaited_discards);
 }
 
 // The raw CRC of such a sector is zero, as that of an empty one.

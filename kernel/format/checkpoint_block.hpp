@@ -4,8 +4,9 @@
 //
 //   sector 0   log magic | "L1", sum of sector 1 u16 | CRC | "initialized" | 0 u16 | counters
 //   sector 1   31 x bitmap time u64 | 2 UUIDs u64 | remote log: id u64, peers u32 |
-//              complete until u64 | rollback: id u64, UUID u64 | zeros | raw
-//   CRC-32C of this sector, little-endian
+//              complete until u64 | rollback: id u64, UUID u64, done u8 |
+//              unusable: reason u8, since u64 | awaited discards u32 | zeros |
+//              raw CRC-32C of this sector, little-endian
 //
 // DRBD ignores an initialized block. Sector 1 adds nothing to the CRC of the block, so the block
 // stays valid even if a write of it is torn. The sum is never read: it makes blocks with different
@@ -52,9 +53,16 @@ struct checkpoint_block {
     // with that current UUID (kernel/replica/core/disk/rollback_point.hpp).
     std::uint64_t rollback_id = 0;
     std::uint64_t rollback_uuid = 0;
+    std::uint8_t is_rolled_back = 0; // the disk has returned to that state
+    // A state::copy_state: the volumes have no common state and no rollback point since that time.
+    std::uint8_t unusable_reason = 0;
+    std::uint64_t unusable_since = 0;
+    // A mask of node ids (kernel/replica/core/integrity/awaited_discards.hpp).
+    std::uint32_t awaited_discards = 0;
 
     bool depends_on_uuid() const {
-        return remote_log_peers != 0 || complete_until != 0 || rollback_id != 0;
+        return remote_log_peers != 0 || complete_until != 0 || rollback_id != 0 ||
+               unusable_reason != 0 || awaited_discards != 0;
     }
     // Without the values that do not hold for a superblock with this current UUID.
     checkpoint_block checked_against(std::uint64_t current_uuid) const;

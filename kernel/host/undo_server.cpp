@@ -123,10 +123,11 @@ private:
             ::read(file_.get(), head.data(), head.size()) < 0) {
             return fail_errno(errno, "the file cannot be read");
         }
-        if (const auto found = format::decode_undo_header(head);
-            !found || found->id != header_.id) {
+        const auto found = format::decode_undo_header(head);
+        if (!found || found->id != header_.id) {
             return fail("the file belongs to another resync");
         }
+        header_.device_bytes = std::min(header_.device_bytes, found->device_bytes); // it has grown
         auto end = static_cast<off_t>(head.size());
         format::undo_record record{};
         ssize_t got = 0;

@@ -25,9 +25,13 @@ void resource::disk_done(disk_request& request, int error) {
     parts_->settle();
 }
 
+state::copy_status resource::copy() const {
+    return parts_->rollback.status();
+}
+
 void resource::rollback_failed(volume_number number) {
-    if (volume* const target = parts_->find(number)) {
-        target->rollback.give_up();
+    if (parts_->find(number) != nullptr) {
+        parts_->rollback.saving_failed();
     }
     parts_->settle();
 }

@@ -115,6 +115,8 @@ public:
     outcome recover_primary(const per_peer<recovery_facts>& before);
 
     resource_status status() const;
+    // The same as status().copy, but cheap.
+    state::copy_status copy() const;
     // The first rule that the state breaks, or null. The simulator asks after each event.
     const char* broken_invariant() const;
     // resize() ends when the peer is asked. Its answer may change the size once more.

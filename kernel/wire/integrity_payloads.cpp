@@ -186,4 +186,19 @@ result<lag_notice> decode(command code, const_byte_span payload, const protocol&
     });
 }
 
+std::size_t encoded_bytes(const copy_notice&, const protocol& rules) {
+    return fixed_bytes(command::copy_notice, rules);
+}
+
+void encode(byte_writer& to, const copy_notice& value, const protocol&) {
+    put_each(to, value.state, value.since, value.awaited_discards);
+}
+
+template <>
+result<copy_notice> decode(command code, const_byte_span payload, const protocol& rules) {
+    copy_notice value;
+    return take_each(code, payload, rules, value.state, value.since, value.awaited_discards)
+        .map([&value] { return value; });
+}
+
 } // namespace lockstep::wire

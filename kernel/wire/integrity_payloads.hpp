@@ -160,4 +160,19 @@ void encode(byte_writer& to, const lag_notice& value, const protocol& rules);
 template <>
 result<lag_notice> decode(command code, const_byte_span payload, const protocol& rules);
 
+// What a takeover would find on the sender, as in state::copy_status, and the mask of the nodes
+// that it does not resync before they discard their data.
+struct copy_notice {
+    std::uint32_t state = 0;
+    std::uint64_t since = 0;
+    std::uint32_t awaited_discards = 0;
+
+    bool operator==(const copy_notice&) const = default;
+};
+
+std::size_t encoded_bytes(const copy_notice& value, const protocol& rules);
+void encode(byte_writer& to, const copy_notice& value, const protocol& rules);
+template <>
+result<copy_notice> decode(command code, const_byte_span payload, const protocol& rules);
+
 } // namespace lockstep::wire

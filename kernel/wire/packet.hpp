@@ -116,6 +116,7 @@ enum class command : std::uint16_t {
     remote_log_ranges = 0x4c1a,
     frames_follow = 0x4c1b,
     lag_notice = 0x4c1c,
+    copy_notice = 0x4c1d,
     initial_meta = 0xfff1,
     initial_data = 0xfff2,
     connection_features = 0xfffe,

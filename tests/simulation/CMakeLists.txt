@@ -3,7 +3,8 @@
 add_library(simulation_world STATIC world/checks.cpp world/disk.cpp world/error_checker.cpp world/faults.cpp
             world/mesh_constraint.cpp world/pair_world.cpp
             world/mesh_world.cpp world/metadata_tools.cpp world/model.cpp world/network.cpp world/node.cpp
-            world/node_recovery.cpp world/observer.cpp world/wiretap.cpp world/world.cpp
+            world/node_recovery.cpp world/node_rollback.cpp world/takeover.cpp
+            world/observer.cpp world/wiretap.cpp world/world.cpp
             random/history.cpp random/history_commands.cpp random/history_faults.cpp random/history_fencing.cpp
             random/history_peace.cpp random/history_settings.cpp random/history_takeover.cpp
             random/mesh_history.cpp random/mesh_history_settings.cpp)
@@ -27,6 +28,7 @@ lockstep_stories(administration administration auto_promote congestion disk_opti
 lockstep_stories(data_path commit completion concurrent_writes full_log integrity received_writes two_primaries
                  write_order)
 lockstep_stories(disks attach block_size both_disks disk_return failed_write hung_disk restored_disk scrub)
+lockstep_stories(distant distant_takeover)
 lockstep_stories(drbd9 drbd_9_peer generation_probe in_kernel_peer mesh_mixed metadata_v09 mixed_busy_source
                  mixed_meeting mixed_packets mixed_recovery mixed_resync)
 lockstep_stories(fencing fencing_disk fencing_promotion fencing_resync fencing handlers leaning_primary read_lease
@@ -63,7 +65,7 @@ lockstep_test(simulation_io_errors SOURCES disks/io_error_test.cpp DEPENDS kerne
 add_subdirectory(cluster)
 
 find_package(CLI11 REQUIRED)
-add_executable(simulate random/simulate.cpp random/maintenance_history.cpp random/metadata_dump.cpp)
+add_executable(simulate random/simulate.cpp random/distant_history.cpp random/maintenance_history.cpp random/metadata_dump.cpp)
 target_link_libraries(simulate PRIVATE simulation_cluster agent_drbdmeta CLI11::CLI11 fmt::fmt)
 # Each has found a fault of its own. Histories that nobody has drawn yet: long_run.py.
 add_test(NAME simulation_once_failed
@@ -106,6 +108,11 @@ set_tests_properties(simulation_wide simulation_large simulation_mesh_large PROP
 lockstep_seeds(simulation_commits 500 --commits --swarm)
 lockstep_seeds(simulation_mesh_commits 300 --mesh --commits)
 set_tests_properties(simulation_commits simulation_mesh_commits PROPERTIES LABELS simulation TIMEOUT 300)
+
+# A takeover on an asynchronous node, judged after each event and carried out at the end.
+lockstep_seeds(simulation_distant 500 --distant)
+lockstep_seeds(simulation_mesh_distant 500 --mesh --distant)
+set_tests_properties(simulation_distant simulation_mesh_distant PROPERTIES LABELS simulation TIMEOUT 300)
 
 # A Primary that is replaced while it lives reads nothing that is older than what its successor has
 # acknowledged.

@@ -3,7 +3,7 @@
 
     tests/simulation/long_run.py [--cluster] [--wide] [--growing] [--commands] [--recovering] [--v09] [--edges]
         [--dense] [--swarm] [--congested] [--foreign] [--numbered] [--mesh] [--varied] [--mixed] [--maintenance]
-        [--count N] [--simulate PROGRAM]
+        [--distant] [--count N] [--simulate PROGRAM]
 
 What is found is sorted by its kind: the sentence without its numbers, how often it came, the first
 seeds, and the command that repeats one. It says every half minute how far it is. What is done and
@@ -307,6 +307,7 @@ def main() -> int:
     parser.add_argument("--numbered", action="store_true", help="for DRBD 9: protocol versions 118 to 122")
     parser.add_argument("--mesh", action="store_true", help="three to five replicas, with quorum")
     parser.add_argument("--maintenance", action="store_true", help="disks are restored, replaced and scrubbed")
+    parser.add_argument("--distant", action="store_true", help="an asynchronous node takes over")
     parser.add_argument("--varied", action="store_true", help="a mesh with fencing, or with protocol A or B")
     parser.add_argument("--pass-on", action="store_true", help="a mesh whose disks fail often, under pass_on")
     parser.add_argument("--mixed", action="store_true", help="a mesh in the language of DRBD 9")
@@ -335,7 +336,7 @@ def main() -> int:
         return once_failed(runner, options.jobs)
     kinds = ("commits", "indirect", "large", "cluster", "wide", "growing", "commands", "recovering", "v09", "edges", "dense", "congested",
              "protocols", "foreign", "numbered", "swarm", "mesh", "varied", "mixed", "maintenance", "partial", "pass-on",
-             "primaries", "all-faults")
+             "primaries", "all-faults", "distant")
     kind = [f"--{name}" for name in kinds if getattr(options, name.replace("-", "_"))]
     return run(options, kind, runner)
 

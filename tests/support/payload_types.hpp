@@ -149,6 +149,8 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
         return visit(payload_type<wire::remote_log_receipt>{});
     case lag_notice:
         return visit(payload_type<wire::lag_notice>{});
+    case copy_notice:
+        return visit(payload_type<wire::copy_notice>{});
     case use_notice:
         return visit(payload_type<wire::use_notice>{});
     case forward_data:

@@ -98,6 +98,8 @@ connection_snapshot to_connection(const replica::resource_status& status, replic
         made.gave_up = word_of(peer.parted);
     }
     made.net = peer.net;
+    made.peer_copy = peer.peer_copy;
+    made.awaits_discard = peer.awaits_discard;
     made.is_encrypted = peer.is_encrypted;
     made.security_warning = peer.security_warning;
     made.wire_version = peer.protocol_version;
@@ -123,6 +125,7 @@ snapshot to_snapshot(const replica::resource_status& status,
     made.fails_io = status.fails_io;
     made.knows_primary = status.knows_primary;
     made.is_mesh = status.is_mesh;
+    made.copy = status.copy;
     made.is_auto_promoted = status.is_auto_promoted;
     made.options = status.resource;
     for (const replica::volume_status& volume : status.volumes) {

@@ -8,6 +8,7 @@
 
 #include "kernel/options/options.hpp"
 #include "kernel/replica/api/ports.hpp"
+#include "kernel/state/copy_state.hpp"
 #include "kernel/state/types.hpp"
 
 namespace lockstep::replica {
@@ -128,6 +129,8 @@ struct peer_status {
     std::string security_warning;
     // For so long our reads may be completed without it, in ms; 0: without an end.
     std::uint32_t read_lease_ms = 0;
+    state::copy_status peer_copy; // as the peer has last reported it under protocol A
+    bool awaits_discard = false;  // see core/integrity/awaited_discards.hpp
     std::optional<std::uint32_t> peer_read_lease_ms; // of the last peer; none before there was one
 };
 
@@ -143,6 +146,7 @@ struct resource_status {
     bool is_auto_promoted = false;
     bool is_mesh = false;
     bool knows_primary = false; // in a mesh, also one that only other nodes reach
+    state::copy_status copy;
     options::resource_options resource;
     per_peer<peer_status> peers;
     std::vector<volume_status> volumes; // by volume number

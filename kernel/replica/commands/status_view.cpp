@@ -1,6 +1,7 @@
 // Gathers what status shows from the mechanisms.
 
 #include "kernel/replica/assembly.hpp"
+#include "kernel/replica/core/integrity/awaited_discards.hpp"
 #include "kernel/replica/machinery/waiting_reasons.hpp"
 #include "kernel/replica/resource.hpp"
 
@@ -63,6 +64,8 @@ peer_status view_peer(const peer& other) {
     out.has_net = other.has_net;
     out.link = other.link.serial;
     out.parted = other.parted;
+    out.peer_copy = other.copies.peer_copy();
+    out.awaits_discard = other.any_volume(awaits_discard);
     out.net = other.net;
     out.is_encrypted = other.security.is_encrypted();
     out.security_warning = other.security.warning();
@@ -139,6 +142,7 @@ resource_status resource::status() const {
         out.peers[each->id] = view_peer(*each);
     }
     out.resource = all.resource_options;
+    out.copy = all.rollback.status();
     for (const auto& [number, each] : all.volumes) {
         out.volumes.push_back(view_volume(all, *each));
         out.fails_io |= each->use.is_revoked;

@@ -10,8 +10,9 @@ lockstep_room(kernel/replica/core
     disk/local_disk_bitmaps.cpp disk/local_disk_checkpoints.cpp
     disk/local_disk_intent.cpp disk/local_disk_log.cpp disk/logical_block.cpp
     disk/metadata_move.cpp disk/rollback_point.cpp disk/volume_size.cpp disk/write_intent.cpp helpers.cpp integrity/block_hashes.cpp
-    integrity/checkpoints.cpp integrity/digests.cpp integrity/divergence.cpp
+    integrity/awaited_discards.cpp integrity/checkpoints.cpp integrity/digests.cpp integrity/divergence.cpp
     peer/bitmap_exchange.cpp peer/congestion.cpp peer/crash_marks.cpp peer/held_log.cpp peer/lag.cpp peer/remote_log.cpp
+    peer/copy_notices.cpp
     peer/early_requests.cpp peer/handshake.cpp peer/keepalive.cpp peer/link.cpp peer/link_security.cpp
     peer/offer.cpp peer/online_verify.cpp peer/packet_queue.cpp peer/peer.cpp peer/peer_epochs.cpp
     peer/peer_reads.cpp peer/peer_requests.cpp peer/peer_settings.cpp peer/peer_writes.cpp

@@ -136,6 +136,8 @@ struct disk_rules {
     virtual void log_forgets(volume&, std::uint64_t /*sector*/, std::uint64_t /*sectors*/) const {}
     // While the metadata wait to move, the peers' data channels must still be read.
     virtual bool move_needs_links(const volume& target) const = 0;
+    // This UpToDate disk of a Secondary gets all writes of the Primary, or equals that of a peer.
+    virtual bool misses_no_write(const volume& target) const = 0;
 };
 
 struct link_rules {

@@ -15,6 +15,7 @@
 #include "kernel/replica/api/timers.hpp"
 #include "kernel/replica/containers/object_pool.hpp"
 #include "kernel/replica/core/control_plane.hpp"
+#include "kernel/replica/core/disk/rollback_point.hpp"
 #include "kernel/replica/core/peer/peer.hpp"
 
 namespace lockstep::replica {
@@ -50,6 +51,7 @@ public:
     // last callback has run.
     control_plane* first_plane = nullptr;
     scrub::runner& scrubs;
+    rollback_point rollback{*this};
 
     // Asks all peers to flush now.
     void hurry_peers();

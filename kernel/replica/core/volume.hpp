@@ -15,7 +15,6 @@
 #include "kernel/replica/core/disk/attach_job.hpp"
 #include "kernel/replica/core/disk/local_disk.hpp"
 #include "kernel/replica/core/disk/metadata_move.hpp"
-#include "kernel/replica/core/disk/rollback_point.hpp"
 #include "kernel/replica/core/peer/peer_volume.hpp"
 #include "kernel/replica/core/request.hpp"
 #include "kernel/state/types.hpp"
@@ -46,7 +45,6 @@ struct volume {
 
     std::unique_ptr<local_disk> disk; // from Attaching on until Diskless
     std::unique_ptr<attach_job> attaching;
-    rollback_point rollback{*this};
     bool crashed_primary = false;
     bool was_degraded = false;  // a Primary without a peer when it went down; until the next peer
     bool log_suspended = false; // every bit is set: nothing to protect

@@ -123,7 +123,6 @@ void machinery::settle(volume& target) {
         each->crash_marks.settle();
         each->lag.settle();
     }
-    target.rollback.settle();
     writes.retry_remote_log(target);
     if (std::exchange(target.check_gate, false)) {
         writes.check_gate(target);
@@ -175,7 +174,9 @@ void machinery::run_rounds() {
         peer_reads::serve_waiting(*this);
         access.settle();
         again |= plane->end_round();
+        rollback.settle();
         for (replica::peer* each : peers) {
+            each->copies.settle();
             each->link.follow_options();
             each->link.resume_receiving();
         }

@@ -64,6 +64,15 @@ struct mesh_disks final : disk_rules {
         node_of(device).open_writes.log_forgets(device, sector, sectors);
     }
 
+    bool misses_no_write(const volume& device) const override {
+        if (leader_of(device) != nullptr) {
+            return (state_of(device).membership.in_step & own_bit(device)) != 0;
+        }
+        return any_neighbour(device, [](const peer_volume& each, const report&) {
+            return protocol_of(each).is_equal(each);
+        });
+    }
+
     bool move_needs_links(const volume&) const override { return false; }
 };
 

@@ -265,6 +265,15 @@ struct pair_disks final : disk_rules {
 
     // A second Primary may be draining too. If both stopped reading, neither would get its
     // acknowledgements.
+    bool misses_no_write(const volume& target) const override {
+        const peer_volume& there = at_peer(target);
+        const connection now = there.state.connection;
+        return there.lacks_it() ||
+               ((now == connection::connected || is_verify(now) || is_sync_source(now)) &&
+                (there.state.peer_role == role::primary ||
+                 there.state.peer_disk >= disk::inconsistent));
+    }
+
     bool move_needs_links(const volume& target) const override {
         const state::peer_part& there = at_peer(target).state;
         return there.peer_role == role::primary && there.peer_disk >= disk::inconsistent &&

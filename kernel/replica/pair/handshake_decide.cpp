@@ -6,6 +6,7 @@
 
 #include "kernel/base/marker.hpp"
 #include "kernel/replica/core/disk/logical_block.hpp"
+#include "kernel/replica/core/integrity/awaited_discards.hpp"
 #include "kernel/replica/core/peer/handshake.hpp"
 #include "kernel/replica/pair/control.hpp"
 #include "kernel/state/attach_state.hpp"
@@ -269,6 +270,13 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
     case state::peer_state_meaning::handshake:
         break;
     }
+    if (target.state.connection == connection::starting_sync_t && there == connection::connected) {
+        // The peer sends no bitmap for a full sync that it has agreed to since.
+        marker("invalidate-crosses-comparison");
+        peer_.reconnect("an invalidate has crossed a forced promotion: reconnecting to compare the "
+                        "disks");
+        return;
+    }
     if (!target.own.has_disk(disk::negotiating)) {
         finish_state(target, facts, view, view.connection);
         return;
@@ -279,6 +287,14 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
         return;
     }
     decide(target, facts, view);
+}
+
+// No split-brain policy may decide between the two sites of a takeover.
+static bool needs_discard(const state::handshake_input& input,
+                          const state::handshake_decision& decision) {
+    return (decision.sync == state::sync_role::source || decision.split_brain_found) &&
+           !input.self.discard_my_data && !input.peer.discard_my_data &&
+           state::identity(input.peer.uuids.current) != state::uuid_just_created;
 }
 
 void volume_handshake::decide(peer_volume& target, const state::peer_state_facts& facts,
@@ -307,6 +323,13 @@ void volume_handshake::decide(peer_volume& target, const state::peer_state_facts
              fmt::format("peer {} bits:{} flags:{}", state::text(input.peer.uuids).view(),
                          input.peer.bits, notes(target).uuids->flags));
     all_.checkpoints.log_histories(target);
+    if (awaits_discard(target) && !decision.refused()) {
+        if (needs_discard(input, decision)) {
+            peer_.disconnect_at_once(discard_is_awaited);
+            return;
+        }
+        set_awaited_discards(target.own, 0);
+    }
     if (decision.demote_first && !demote_victim()) {
         input.demotion_refused = true;
         decision = decision_on(target, input);

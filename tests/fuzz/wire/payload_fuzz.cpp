@@ -90,6 +90,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     check_of_mesh<wire::remote_log_order>(wire::command::remote_log_order, input);
     check_of_mesh<wire::remote_log_receipt>(wire::command::remote_log_receipt, input);
     check_of_mesh<wire::lag_notice>(wire::command::lag_notice, input);
+    check_of_mesh<wire::copy_notice>(wire::command::copy_notice, input);
     check_of_mesh<wire::checkpoint>(wire::command::checkpoint, input);
     check_of_mesh<wire::scrub_request>(wire::command::scrub_request, input);
     check_of_mesh<wire::scrub_reply>(wire::command::scrub_reply, input);

@@ -19,6 +19,7 @@ struct run_options {
     bool protocols = false; // of a mesh: the protocol of the distant node changes online
     bool primaries = false; // of a mesh: allow-two-primaries
     bool maintenance = false;
+    bool distant = false; // the last node is asynchronous, and takes over in the end
     bool partial = false;
     bool mixed = false; // likewise
     // Not left to chance: a device that the activity log covers a tenth of; devices that grow;
@@ -61,6 +62,7 @@ run_result run_mesh(const run_options& options);
 run_result run_mesh_cluster(const run_options& options);
 // Only the seed, `mesh`, `steps` and `verbose` have a meaning there.
 run_result run_maintenance(const run_options& options);
+run_result run_distant(const run_options& options);
 // Only the seed, `mesh` and `verbose` have a meaning there.
 run_result run_partial_failures(const run_options& options);
 

@@ -54,11 +54,12 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 26> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 27> flags = {{
         {options.all_faults, "--all-faults"},
         {options.primaries, "--primaries"},
         {options.partial, "--partial"},
         {options.maintenance, "--maintenance"},
+        {options.distant, "--distant"},
         {options.mesh, "--mesh"},
         {options.varied, "--varied"},
         {options.pass_on, "--pass-on"},
@@ -136,6 +137,9 @@ int main(int argc, char** argv) try {
     app.add_flag("--partial", options.partial,
                  "a cluster in which one part at a time fails or hangs")
         ->excludes("--cluster", "--varied", "--mixed", "--maintenance");
+    app.add_flag("--distant", options.distant,
+                 "an asynchronous node can take over at any event, and does so in the end")
+        ->excludes("--cluster", "--varied", "--mixed", "--maintenance", "--partial");
     app.add_option("--seed", seed, "first seed, or `random`");
     app.add_option("--count", count, "seeds to run; without --seconds 1");
     app.add_option("--seconds", seconds, "stop after so much time, however many seeds are left");
@@ -214,6 +218,7 @@ int main(int argc, char** argv) try {
         const auto run = options.mesh ? (cluster ? run_mesh_cluster : run_mesh)
                                       : (cluster ? run_cluster : run_random);
         const auto result = options.maintenance ? run_maintenance(options)
+                            : options.distant   ? run_distant(options)
                             : options.partial   ? run_partial_failures(options)
                                                 : run(options);
         if (trace_digest) {

@@ -8,6 +8,7 @@
 #include "kernel/format/al_replay.hpp"
 #include "kernel/format/bitmap.hpp"
 #include "kernel/format/pair_superblock.hpp"
+#include "kernel/format/roll_back.hpp"
 #include "kernel/state/lineage.hpp"
 
 namespace lockstep::simulation {
@@ -169,6 +170,49 @@ void follow_growth(const metadata_place& at, std::uint64_t sectors) {
     value.al_offset_sectors = layout.al_offset_sectors;
     value.bm_offset_sectors = layout.bm_offset_sectors;
     write_as(stored, end, value);
+}
+
+void roll_back(const metadata_place& at, disk& data, const disk::image& saved, bool is_cut_off) {
+    std::array<std::byte, format::block_bytes> bytes{};
+    at.device->read_now(layout_of(at).superblock_offset, bytes);
+    format::superblock_v09 block;
+    format::superblock& common = block;
+    if (at.v09_bitmaps != 0) {
+        block = format::decode_superblock_v09(bytes);
+        for (format::peer_record& peer : block.peers) {
+            peer.flags |= format::peer_flag::full_sync;
+        }
+    } else {
+        common = read_superblock(at);
+        block.flags |= format::md_flag::full_sync;
+    }
+    format::checkpoint_block point = read_checkpoints(at).checked_against(block.uuids.current);
+    LOCKSTEP_CHECK(point.rollback_id != 0);
+    format::begin_roll_back(block, point);
+    for (const auto& [index, content] : saved) {
+        data.write_now(index * format::block_bytes, content);
+        if (is_cut_off) {
+            break;
+        }
+    }
+    if (!is_cut_off) {
+        format::finish_roll_back(block, point);
+    }
+    write_checkpoints(at, point);
+    if (at.v09_bitmaps == 0) {
+        write_superblock(at, common);
+        return;
+    }
+    format::encode(block, bytes);
+    at.device->write_now(layout_of(at).superblock_offset, bytes);
+}
+
+void await_discard(const metadata_place& at, std::uint32_t nodes) {
+    const std::uint64_t uuid = read_superblock(at).uuids.current;
+    format::checkpoint_block block = read_checkpoints(at).checked_against(uuid);
+    block.valid_for = {uuid, uuid};
+    block.awaited_discards = nodes;
+    write_checkpoints(at, block);
 }
 
 void mark_as_mixed(const metadata_place& at) {

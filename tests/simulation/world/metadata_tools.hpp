@@ -32,6 +32,11 @@ void write_superblock(const metadata_place& at, const format::superblock& value)
 format::checkpoint_block read_checkpoints(const metadata_place& at);
 void write_checkpoints(const metadata_place& at, const format::checkpoint_block& value);
 
+// roll-back, with the blocks of its undo file. `is_cut_off` ends it before its last step.
+void roll_back(const metadata_place& at, disk& data, const disk::image& saved, bool is_cut_off);
+// await-discard.
+void await_discard(const metadata_place& at, std::uint32_t nodes);
+
 // As if the disk had been used beside DRBD 9 last.
 void mark_as_mixed(const metadata_place& at);
 

@@ -33,6 +33,7 @@ public:
     using moment = std::uint64_t;
     moment now() { return ++clock_; }
 
+    write_id next_write() const { return writes_.size(); }
     write_id issue(unsigned side, std::uint64_t first, std::uint64_t sectors, bool zeroes);
     // `durable`: it was acknowledged with FUA.
     void acknowledge(write_id id, bool durable);

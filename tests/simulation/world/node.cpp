@@ -194,6 +194,13 @@ metadata_place node::metadata_at(volume_number volume) {
     return before.empty() || has_metadata(found) ? found : end;
 }
 
+void node::replace_disk(volume_number volume) {
+    data_disk(volume).replace();
+    metadata_disk(volume).replace();
+    grown_from_.erase(volume);
+    create_metadata(metadata_at(volume));
+}
+
 std::uint64_t node::data_sectors(volume_number volume) {
     const auto layout =
         format::lay_out(where_metadata_is(), metadata_disk(volume).sectors() * 512,
@@ -310,21 +317,9 @@ void node::submit(replica::disk_request& request) {
     trace({events_.now(), side_, static_cast<std::uint64_t>(request.op), request.offset,
            request.size, request.fua ? 1U : 0U},
           {request.memory, has_data ? request.size : 0});
-    device.submit(request, *this, incarnation_);
-}
-
-std::uint64_t node::save_for_rollback(volume_number volume, std::uint64_t id, std::uint64_t sectors,
-                                      bool is_new) {
-    const replica_scope scope(false);
-    if (is_new) {
-        rollback_files[volume] = id;
+    if (passes_rollback_gate(request)) {
+        device.submit(request, *this, incarnation_);
     }
-    return rollback_files.contains(volume) && rollback_files[volume] == id ? sectors / 8 + 1 : 0;
-}
-
-void node::stop_saving(volume_number volume) {
-    const replica_scope scope(false);
-    rollback_files.erase(volume);
 }
 
 void node::disk_done(std::uint64_t life, replica::disk_request& done, int error) {

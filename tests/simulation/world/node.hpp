@@ -175,6 +175,8 @@ public:
         grown_from_[volume].push_back(data_disk(volume).sectors());
         data_disk(volume).grow(sectors);
     }
+    // An empty disk with new metadata takes the place of a detached one.
+    void replace_disk(volume_number volume);
     node_settings& settings() { return settings_; }
     // The option `size` of a volume whose configuration says something else than the settings.
     std::map<volume_number, std::uint64_t> size_option;
@@ -196,7 +198,19 @@ public:
     bool probes_hang = false;
     unsigned caches_dropped = 0;
     unsigned disks_released = 0;
-    std::map<volume_number, std::uint64_t> rollback_files; // their ids; they survive a crash
+    // The undo file of a rollback point. It survives a crash.
+    struct rollback_file {
+        std::uint64_t id = 0;
+        std::uint64_t sectors = 0;
+        disk::image blocks{};
+        // The gate belongs to one attach of one engine.
+        std::uint64_t open_in_life = 0;
+        bool is_full = false;
+        std::vector<replica::disk_request*> held{};
+    };
+    std::map<volume_number, rollback_file> rollback_files;
+    std::uint64_t rollback_blocks_max = UINT32_MAX;
+    unsigned rollback_files_filled = 0;
     state::role told_role = state::role::secondary;
     // Minors that sync: of other resources of this machine, and our own.
     std::set<std::uint32_t> busy_elsewhere;
@@ -258,7 +272,7 @@ public:
     void stop_saving(volume_number volume) override;
     std::uint64_t random_number() override { return random_.next(); }
     void submit(replica::disk_request& request) override;
-    void release_disk(volume_number) override { ++disks_released; }
+    void release_disk(volume_number volume) override;
     std::optional<replica::disk_properties> measure_disk(volume_number volume) override;
     replica::link_ports& link_to(replica::peer_id id) override { return cables_[id]; }
     void io_done(replica::io_request& request, int error) override;
@@ -293,6 +307,7 @@ private:
     using arena = std::unique_ptr<std::byte, released>;
 
     arena allocate(std::size_t size);
+    bool passes_rollback_gate(replica::disk_request& request);
     void start_engine();
     void end_engine(bool noticed, void (disk::*its_disks)());
     bool has_sound_disks();

@@ -117,6 +117,10 @@ void the_fields_that_depend_on_a_uuid_count_only_for_it(void**) {
     value.complete_until = 12;
     value.rollback_id = 13;
     value.rollback_uuid = 14;
+    value.is_rolled_back = 1;
+    value.unusable_reason = 8;
+    value.unusable_since = 15;
+    value.awaited_discards = 3;
     const checkpoint_block read = decode_checkpoint_block(encoded(value));
     assert_true(read == value);
     assert_int_equal(read.checked_against(0x100).rollback_id, 13);

@@ -273,7 +273,7 @@ void disk_management::bitmap_loaded(volume& target) {
     target.crashed_primary = job.judged.crashed_primary;
     target.was_degraded = job.judged.was_degraded;
     take_remote_logs(target, !job.layout_changed && own.super.has(format::md_flag::consistent));
-    target.rollback.disk_attaches();
+    context_.rollback.disk_attaches(target, job.new_size);
     context_.plane->disks.bitmap_loaded(target);
     context_.log(log_level::info, target,
                  fmt::format("{} KB ({} bits) marked out-of-sync by on disk bit-map.",

@@ -95,7 +95,9 @@ void local_disk::submit(disk_request& request) {
         return;
     }
     LOCKSTEP_CHECK(request.finished != nullptr);
-    context_.world.submit(request);
+    if (!context_.rollback.holds(request)) {
+        context_.world.submit(request);
+    }
 }
 
 void local_disk::finish(disk_request& request, int error) {
@@ -187,13 +189,17 @@ void local_disk::settle() {
 }
 
 void local_disk::wipe_block(std::uint64_t offset, on_stored done) {
-    wipe_done_ = std::move(done);
     std::memset(log_buffer_, 0, format::block_bytes);
+    write_log_buffer(offset, std::move(done));
+}
+
+void local_disk::write_log_buffer(std::uint64_t offset, on_stored done) {
+    wipe_done_ = std::move(done);
     write_metadata(wipe_request_, offset, {log_buffer_, format::block_bytes},
                    [](disk_request& request, int error) {
                        auto& self = *static_cast<local_disk*>(request.owner);
                        if (error != 0) {
-                           self.metadata_failed("the old superblock could not be wiped", error);
+                           self.metadata_failed("the metadata could not be moved", error);
                        }
                        self.wipe_done_(error == 0);
                    });
@@ -340,8 +346,14 @@ void local_disk::store_after_peer_writes() {
     });
 }
 
+void local_disk::resume_superblock() {
+    if (!abandoned_ && std::exchange(super_due_, false)) {
+        write_superblock_now();
+    }
+}
+
 void local_disk::write_superblock_now() {
-    if (peer_waits_ > 0 || storing_checkpoints()) {
+    if (context_.rollback.holds_superblock(owner_) || peer_waits_ > 0 || storing_checkpoints()) {
         super_due_ = true;
         return;
     }

@@ -94,6 +94,15 @@ public:
         return (both & format::md_flag::primary_ind) != 0;
     }
 
+    // Likewise.
+    bool says_consistent() const {
+        const std::uint32_t both = super_writing_ ? stored_flags_ & writing_flags_ : stored_flags_;
+        return (both & format::md_flag::consistent) != 0;
+    }
+    std::uint64_t stored_uuid() const { return stored_uuid_; }
+    // The rollback point no longer holds the superblock back.
+    void resume_superblock();
+
     // --- checkpoints (../checkpoints.hpp) ---
 
     // The peer must have a bitmap.
@@ -110,6 +119,8 @@ public:
     bool checkpoint_block_is_stored() const {
         return !block_is_wanted_ && !checkpoints_due_ && !storing_checkpoints();
     }
+    // Writes the block to its place in a new layout, before a superblock refers to that layout.
+    void copy_checkpoint_block(on_stored done);
     // The peers that the block on disk may name.
     std::uint32_t stored_remote_log_peers() const { return stored_remote_log_peers_; }
     bool was_written = false; // the data, since checkpoints last looked
@@ -224,6 +235,8 @@ private:
     void superblock_flushed(int error);
     void write_superblock_before(std::uint32_t end);
     void superblock_written(int error);
+    format::checkpoint_block with_uuids(format::checkpoint_block value) const;
+    void write_log_buffer(std::uint64_t offset, on_stored done);
     void stage_checkpoints(format::checkpoint_block value);
     void write_checkpoint_block(disk_request& request, void (*finished)(disk_request&, int));
     void write_wanted_checkpoint_block();

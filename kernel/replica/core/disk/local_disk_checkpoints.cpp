@@ -20,9 +20,19 @@ void local_disk::checkpoints_loaded(const_byte_span superblock, const_byte_span 
     stored_remote_log_peers_ = staged_checkpoints_.remote_log_peers;
 }
 
-void local_disk::stage_checkpoints(format::checkpoint_block value) {
+format::checkpoint_block local_disk::with_uuids(format::checkpoint_block value) const {
     value.valid_for = value.depends_on_uuid() ? std::array{stored_uuid_, super.uuids.current}
                                               : std::array<std::uint64_t, 2>{};
+    return value;
+}
+
+void local_disk::copy_checkpoint_block(on_stored done) {
+    format::encode(with_uuids(checkpoint_block), {log_buffer_, format::block_bytes});
+    write_log_buffer(checkpoint_block_offset(), std::move(done));
+}
+
+void local_disk::stage_checkpoints(format::checkpoint_block value) {
+    value = with_uuids(value);
     // A write that fails may have reached the disk.
     stored_remote_log_peers_ |= value.remote_log_peers;
     checkpoints_due_ |= value != staged_checkpoints_;

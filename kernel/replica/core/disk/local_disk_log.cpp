@@ -138,7 +138,7 @@ void local_disk::write_next_empty_block() {
     transaction_ = {};
     transaction_.ring_block = empty_blocks_left_ - 1;
     if (transaction_.ring_block == format::checkpoint_block_index(log->ring())) {
-        format::encode(checkpoint_block, {log_buffer_, format::block_bytes});
+        format::encode(with_uuids(checkpoint_block), {log_buffer_, format::block_bytes});
     } else {
         format::encode_al_initialized({log_buffer_, format::block_bytes});
     }

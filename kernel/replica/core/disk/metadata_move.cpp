@@ -244,7 +244,14 @@ void metadata_moves::start(volume& target) {
     own.properties = job.properties;
     own.layout = job.layout;
     describe(own.super, job.layout);
-    if (overlap) {
+    // A crash behind the forerunner must still find a rollback point and a takeover.
+    const format::checkpoint_block& block = own.checkpoint_block;
+    const bool is_needed =
+        block.rollback_id != 0 || block.unusable_reason != 0 || block.awaited_discards != 0;
+    if (overlap && is_needed && own.checkpoint_block_offset() > job.old_layout.superblock_offset) {
+        job.old_is_true = true;
+        own.copy_checkpoint_block(then(target, &metadata_moves::write_forerunner));
+    } else if (overlap) {
         write_forerunner(target);
     } else {
         write_areas(target);

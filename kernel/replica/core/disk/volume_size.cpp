@@ -50,6 +50,7 @@ void set_size(volume& target, std::uint64_t sectors, bool clean, std::function<v
             when_stored([=](volume& found) { set_size(found, sectors, clean, done); }));
         return;
     }
+    target.context.rollback.size_changes(target, sectors);
     if (!own.resize_bitmaps(sectors, clean ? bitmap::fill::clear : bitmap::fill::set)) {
         context.log(log_level::error, target, "there is no memory for a bitmap of that size");
         done(false);

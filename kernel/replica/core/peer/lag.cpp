@@ -69,7 +69,8 @@ void lag_meter::notice_received(const wire::lag_notice& notice) {
         return;
     }
     const connection now = there_.state.connection;
-    if (own.has_disk(disk::up_to_date) && (now == connection::connected || is_verify(now))) {
+    if (own.context.rollback.status().state == state::copy_state::consistent &&
+        own.has_disk(disk::up_to_date) && (now == connection::connected || is_verify(now))) {
         const std::uint64_t time = own.context.world.unix_time();
         const std::uint64_t travelled_ms =
             (own.context.now() - last_ping_.asked_at) / milliseconds(1);

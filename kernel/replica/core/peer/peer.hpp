@@ -12,6 +12,7 @@
 #include "kernel/replica/api/status.hpp"
 #include "kernel/replica/core/peer/bitmap_exchange.hpp"
 #include "kernel/replica/core/peer/congestion.hpp"
+#include "kernel/replica/core/peer/copy_notices.hpp"
 #include "kernel/replica/core/peer/handshake.hpp"
 #include "kernel/replica/core/peer/keepalive.hpp"
 #include "kernel/replica/core/peer/link.hpp"
@@ -76,6 +77,7 @@ public:
     replica::congestion congestion;
     replica::offer offer;
     link_security security{*this};
+    copy_notices copies{*this};
     peer_use use;
     bool is_numbered() const { return link.up && link.rules.has_node_ids(); }
 

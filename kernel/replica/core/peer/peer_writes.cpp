@@ -88,6 +88,9 @@ void peer_writes::received(peer_request& write) {
         peer_.requests.send_ack(write, command::recv_ack);
         --target.counters.unacked;
     }
+    if (is_accepted && write.size != 0) {
+        context_.rollback.write_arrives(peer_);
+    }
     if (!is_accepted) {
         done(write, EIO);
     } else if (!peer_.epochs.hold_back(write)) {
@@ -432,7 +435,8 @@ void peer_writes::give_up_disk(volume& target) {
 bool peer_writes::was_promised(const peer_request& request) const {
     return request.what == peer_request::kind::write &&
            (request.is_counted ||
-            (!peer_.net.allow_two_primaries && (request.flags & data_flag::send_write_ack) == 0));
+            (!peer_.net.allow_two_primaries && (peer_.net.protocol == options::protocol::a ||
+                                                (request.flags & data_flag::send_write_ack) == 0)));
 }
 
 void peer_writes::drop_waiting(intrusive_list<peer_request, in_waiting>& waiting) {
@@ -463,6 +467,9 @@ void peer_writes::link_lost() {
     intrusive_list<peer_request, in_waiting> held_back;
     peer_.epochs.link_lost(held_back);
     drop_waiting(held_back);
+    if (!held_back.empty()) {
+        context_.rollback.writes_lose_order();
+    }
     // Whatever they waited for is not going to be acknowledged any more.
     while (peer_request* write = held_back.pop_front()) {
         admit(*write);

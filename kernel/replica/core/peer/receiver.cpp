@@ -192,6 +192,8 @@ bool receiver::data_channel(const arrival& packet) {
     switch (packet.head.code) {
     case command::use_notice:
         return packet.as<wire::use_notice>([&](const auto& said) { peer_.use.received = said; });
+    case command::copy_notice:
+        return packet.to(peer_.copies, &copy_notices::received);
     case command::security_notice:
         return packet.to(peer_.security, &link_security::received);
     case command::protocol:

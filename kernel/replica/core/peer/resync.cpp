@@ -101,7 +101,6 @@ void resync_runner::started(peer_volume& target) {
                  fmt::format("Began resync as {} (will sync {} KB [{} bits set]).",
                              state::name(target.state.connection), target.run.total_bits * 4,
                              target.run.total_bits));
-    target.own.rollback.resync_started(target);
     context_.world.changed();
 }
 
@@ -114,9 +113,6 @@ void resync_runner::options_changed(peer_volume& target) {
 
 void resync_runner::at_change(peer_volume& target, const state::volume_state& before,
                               const state::volume_state& after) {
-    if (!is_syncing(before.connection) && is_syncing(after.connection)) {
-        target.own.rollback.resync_prepared(target);
-    }
     const bool ends = is_syncing(before.connection) && !is_syncing(after.connection);
     // After a resize a handler runs before the connection state moves.
     const bool cut_off = target.run.helper_running && !disks_take_part(after);

@@ -22,6 +22,7 @@
 #include "kernel/replica/mesh/native/forwarders.hpp"
 #include "kernel/replica/mesh/native/invalidation.hpp"
 #include "kernel/replica/mesh/native/leader.hpp"
+#include "kernel/replica/mesh/native/lost_site.hpp"
 #include "kernel/replica/mesh/native/overdue_reports.hpp"
 #include "kernel/replica/mesh/native/reports.hpp"
 #include "kernel/replica/mesh/native/resize.hpp"
@@ -41,6 +42,7 @@ void native_protocol::evaluate() {
         volume& device = *each;
         drop_overdue_peers(device);
         judge_disk(device);
+        keep_lost_site(device);
         follow_size(device);
         drive_resyncs(device);
         drive_verifies(device);

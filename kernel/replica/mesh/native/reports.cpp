@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "kernel/replica/core/integrity/awaited_discards.hpp"
 #include "kernel/replica/mesh/common/connections.hpp"
 #include "kernel/replica/mesh/common/pass_on.hpp"
 #include "kernel/replica/mesh/common/primary_path.hpp"
@@ -153,6 +154,9 @@ void node_report_received(peer& sender, const wire::node_report& received) {
         state_of(each).is_ahead &= role == role::primary;
         set_state(each, next);
     });
+    if (received.discards) { // the next report may already withdraw that
+        sender.each_volume(stop_awaiting_discard);
+    }
     if (before.primary_path != received.primary_path) {
         sender.all.world.changed(); // may_promote depends on it
     }

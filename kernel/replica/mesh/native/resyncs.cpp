@@ -1,6 +1,7 @@
 #include "kernel/replica/mesh/native/resyncs.hpp"
 
 #include "kernel/replica/core/disk/logical_block.hpp"
+#include "kernel/replica/core/integrity/awaited_discards.hpp"
 #include "kernel/replica/mesh/common/pass_on.hpp"
 #include "kernel/replica/mesh/common/resync_steps.hpp"
 #include "kernel/replica/mesh/common/sizes.hpp"
@@ -249,7 +250,8 @@ void drive_source(peer_volume& target) {
 void consider_request(peer_volume& target) {
     const volume& device = target.own;
     const bool is_free = device.has_disk(disk::up_to_date) && !device.resizing &&
-                         !is_target(device) && !state_of(device).overtaken;
+                         !is_target(device) && !state_of(device).overtaken &&
+                         !awaits_discard(target);
     if (is_free && replication_at(target) == connection::starting_sync_t &&
         !is_in_same_run(target) && device.disk->keeps_bitmap(target.peer.id)) {
         exchange_of(target).run_id = report_of(target).to_you.run;
