@@ -115,6 +115,55 @@ def a_returning_site_does_not_overwrite_the_copy_that_took_over(it):
     same(it.checksum(it.gamma), written)
 
 
+def keeps_its_last_writes(it, far):
+    """The distant host reboots after the takeover, so only its disk remembers that."""
+    begin(it)
+    local = it.hosts[:-1]
+    it.limit_rate(far, "1mbit")
+    it.write(it.alpha, mib=8)
+    last = it.checksum(it.alpha, mib=8)
+    destroy(*local)
+    until(lambda: "Connected" not in far.run("drbdadm", "cstate", "r0"), "the loss is noticed")
+    it.limit_rate(far, "10gbit")
+    far.run("lockstep", "takeover", "r0", "--yes")
+    it.write(far)
+    written = it.checksum(far)
+    far.write("/etc/drbd.conf", it.text(options="quorum off;"))
+    destroy(far)
+    it.returns(far)
+    far.run("drbdadm", "primary", "r0")
+    for node in local:
+        it.returns(node)
+    for _ in range(2):
+        far.run("drbdadm", "adjust", "r0")
+        until(lambda: set(far.run("drbdadm", "cstate", "r0").split()) == {"StandAlone"}, it.described)
+    if len(local) > 1:  # a pair shows no connection while it is StandAlone
+        has(far.run("drbdsetup", "status"), "awaits-discard:yes")
+    has(far.run("cat", LOG), "data from before the takeover")
+    # As doc/disaster-recovery.md has it.
+    it.alpha.try_run("drbdadm", "disconnect", "r0")
+    if len(local) > 1:
+        it.alpha.run("drbdsetup", "resource-options", "r0", "--quorum=off")
+    it.alpha.run("drbdadm", "primary", "--force", "r0")
+    same(it.checksum(it.alpha, mib=8), last)
+    for node in local:
+        node.shell("drbdadm secondary r0; drbdadm disconnect r0; drbdadm connect --discard-my-data r0")
+    for node in it.hosts:
+        node.run("drbdadm", "adjust", "r0")
+    it.all_equal()
+    same(it.checksum(far), written)
+    expect("awaits-discard" not in far.run("drbdsetup", "status", "--statistics"), "the takeover is still remembered")
+
+
+def the_lost_site_keeps_its_last_writes_until_it_discards_them(it):
+    keeps_its_last_writes(it, it.gamma)
+    it.count = 2
+    try:
+        keeps_its_last_writes(it, it.beta)
+    finally:
+        it.count = 3
+
+
 def a_pair_is_rolled_back_and_later_resynced(it):
     it.count = 2
     try:
@@ -141,6 +190,7 @@ def a_resync_beyond_the_limit_is_announced_and_ends_all_the_same(it):
     it.in_sync()
     interrupt_a_resync(it, it.gamma)
     has(it.gamma.run("cat", LOG), "but only 1 MiB can be saved", "cannot be rolled back")
+    has(it.gamma.run("drbdsetup", "status", "--statistics"), " copy:undo-failed")
     until(lambda: "Connected" not in it.gamma.run("drbdadm", "cstate", "r0"), "gamma notices the loss")
     ended(it.gamma.try_run("lockstep", "takeover", "r0", "--yes"), 1, "were not saved")
     it.limit_rate(it.gamma, "10gbit")
@@ -198,6 +248,7 @@ def run_all():
         return 1 if run_scenarios([
             the_distant_site_takes_over_after_an_interrupted_resync_and_a_crash,
             a_returning_site_does_not_overwrite_the_copy_that_took_over,
+            the_lost_site_keeps_its_last_writes_until_it_discards_them,
             a_pair_is_rolled_back_and_later_resynced,
             a_resync_beyond_the_limit_is_announced_and_ends_all_the_same,
             a_burst_waits_in_memory_and_shows_as_lag,
