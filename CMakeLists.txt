@@ -91,6 +91,12 @@ foreach(room IN LISTS LOCKSTEP_ROOMS)
   endif()
 endforeach()
 
+# The small programs do not use lockstep_room_options, but those that include CLI11 take long to optimise.
+lockstep_targets_below(${CMAKE_SOURCE_DIR} EXECUTABLE shipped)
+foreach(target IN LISTS shipped)
+  lockstep_optimisation(${target})
+endforeach()
+
 # All that is installed, and nothing else.
 add_custom_target(programs DEPENDS lockstep-engine lockstep-notify lockstep-scope drbdadm drbdlinks drbdmeta
                   drbdsetup lockstepd lockstep lockstep-address lockstep-facts lockstep-unmount)

@@ -16,11 +16,15 @@ function(lockstep_room_include path out)
   set(${out} ${root} PARENT_SCOPE)
 endfunction()
 
-# How the sources of a room or a program are compiled, other than those of tests.
-function(lockstep_room_options target)
+function(lockstep_optimisation target)
   if(NOT target MATCHES "${LOCKSTEP_OPTIMISED}")
     target_compile_options(${target} PRIVATE -O0)
   endif()
+endfunction()
+
+# How the sources of a room or a program are compiled, other than those of tests.
+function(lockstep_room_options target)
+  lockstep_optimisation(${target})
   if(LOCKSTEP_FUZZ)
     target_compile_options(${target} PRIVATE -fsanitize=fuzzer-no-link)
   endif()
