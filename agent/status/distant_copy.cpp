@@ -18,7 +18,7 @@ std::string since_text(std::int64_t time, std::int64_t watched_since) {
                        time == watched_since ? " or earlier" : "");
 }
 
-bool is_usable(const control::peer_device_snapshot& peer) {
+bool is_consistent(const control::peer_device_snapshot& peer) {
     return peer.state.peer_disk >= state::disk::outdated;
 }
 
@@ -30,11 +30,18 @@ distant_copy copy_behind(const control::connection_snapshot& link, const distant
                          std::int64_t now) {
     const auto since = [now](std::int64_t known) { return known != 0 ? known : now; };
     distant_copy made{.host = link.peer->name, .watched_since = since(before.watched_since)};
+    made.reported = link.peer_copy.state;
     if (!std::ranges::all_of(link.peer_devices, is_connected)) {
         made.away_since = since(before.away_since);
         made.unusable_since = before.unusable_since;
-    } else if (!std::ranges::all_of(link.peer_devices, is_usable)) {
-        made.unusable_since = since(before.unusable_since);
+    } else if (!state::needs_rollback(made.reported) &&
+               !std::ranges::all_of(link.peer_devices, is_consistent)) {
+        made.unusable_since = since(before.unusable_since); // release 0.3.0 reports nothing
+    }
+    if (state::is_unusable(made.reported)) {
+        made.unusable_since = link.peer_copy.since != 0
+                                  ? static_cast<std::int64_t>(link.peer_copy.since)
+                                  : since(before.unusable_since);
     }
     made.is_current = made.away_since == 0;
     for (const control::peer_device_snapshot& each : link.peer_devices) {
@@ -65,9 +72,21 @@ std::string distant_copy::state_text() const {
     if (unusable_since != 0) {
         text += "has been unusable " + since_text(unusable_since, watched_since) + ", ";
     }
-    return fmt::format("{}and lacks {} KiB{}", text.empty() ? "has an earlier state, " : text,
+    const bool has_reason = state::is_unusable(reported) || state::needs_rollback(reported);
+    return fmt::format("{}and lacks {} KiB{}{}{}", text.empty() ? "has an earlier state, " : text,
                        out_of_sync_kib,
-                       resync_percent ? fmt::format(" (resync {} %)", *resync_percent) : "");
+                       resync_percent ? fmt::format(" (resync {} %)", *resync_percent) : "",
+                       has_reason ? "; " : "", has_reason ? state::text(reported) : "");
+}
+
+state::copy_state copy_state_called(std::string_view name) {
+    for (unsigned number = 0; static_cast<unsigned>(state::copy_state_of(number)) == number;
+         ++number) {
+        if (state::name(state::copy_state_of(number)) == name) {
+            return state::copy_state_of(number);
+        }
+    }
+    return state::copy_state::unknown;
 }
 
 std::vector<distant_copy> distant_copies_of(const control::snapshot& engine, std::uint32_t hosts,

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "kernel/control/protocol/snapshot.hpp"
@@ -21,6 +22,7 @@ struct distant_copy {
     std::uint64_t lag_bytes = 0;
     std::uint64_t lag_ms = 0;
     std::uint64_t out_of_sync_kib = 0;
+    state::copy_state reported = state::copy_state::unknown; // by that host, when it was last here
 
     bool is_well() const { return away_since == 0 && unusable_since == 0 && is_current; }
     // What follows its name: "lags by 0.2 s (12 KiB)".
@@ -28,6 +30,9 @@ struct distant_copy {
 
     bool operator==(const distant_copy&) const = default;
 };
+
+// The inverse of state::name(); a name of a later release is unknown.
+state::copy_state copy_state_called(std::string_view name);
 
 // `hosts` has a bit for the node id of each. `before` is the last result, which has the times.
 std::vector<distant_copy> distant_copies_of(const control::snapshot& engine, std::uint32_t hosts,

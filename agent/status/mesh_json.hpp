@@ -27,6 +27,7 @@ inline void to_json(nlohmann::json& to, const distant_copy& from) {
           {"watched-since", from.watched_since},
           {"away-since", from.away_since},
           {"unusable-since", from.unusable_since},
+          {"reported", state::name(from.reported)},
           {"current", from.is_current},
           {"lag-bytes", from.lag_bytes},
           {"lag-ms", from.lag_ms},
@@ -41,6 +42,7 @@ inline void from_json(const nlohmann::json& from, distant_copy& to) {
     from.at("watched-since").get_to(to.watched_since);
     from.at("away-since").get_to(to.away_since);
     from.at("unusable-since").get_to(to.unusable_since);
+    to.reported = copy_state_called(from.value("reported", ""));
     from.at("current").get_to(to.is_current);
     from.at("lag-bytes").get_to(to.lag_bytes);
     from.at("lag-ms").get_to(to.lag_ms);
