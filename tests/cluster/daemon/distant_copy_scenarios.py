@@ -80,10 +80,21 @@ def a_secondary_may_follow_a_copy_that_has_left_gracefully(it, mesh):
     mesh.in_sync()
 
 
+def a_sync_target_with_a_rollback_point_stays_usable(it, mesh):
+    mesh.gamma.run("drbdadm", "down", "r0")
+    it.alpha.shell("head -c 8M /dev/urandom >/srv/burst && sync /srv/burst")
+    mesh.limit_rate(mesh.gamma, "1mbit")
+    mesh.gamma.run("drbdadm", "up", "r0")
+    has(status_says(it.voter, "its disks can return to their last consistent state"), "gamma has an earlier state")
+    same(copy_on(it, it.voter)["unusable-since"], 0)
+    mesh.limit_rate(mesh.gamma, "10gbit")
+    mesh.in_sync()
+
+
 def a_full_resync_makes_the_copy_unusable(it, mesh):
     mesh.limit_rate(mesh.gamma, "1mbit")
     mesh.gamma.shell("drbdadm down r0 && drbdadm --force create-md r0 && drbdadm up r0")
-    status_says(it.voter, "The distant copy on gamma has been unusable since")
+    has(status_says(it.voter, "the first sync of a disk has not ended"), "The distant copy on gamma has been unusable since")
     expect(copy_on(it, it.voter)["unusable-since"] > 0, copy_on(it, it.voter))
     mesh.limit_rate(mesh.gamma, "10gbit")
     mesh.in_sync()
@@ -134,6 +145,7 @@ def run_all():
             no_command_takes_the_quorum_while_the_copy_is_away,
             force_and_a_shutdown_are_not_refused,
             a_secondary_may_follow_a_copy_that_has_left_gracefully,
+            a_sync_target_with_a_rollback_point_stays_usable,
             a_full_resync_makes_the_copy_unusable,
             the_local_peer_takes_over_with_all_writes_while_the_copy_lags,
             a_node_that_has_only_the_distant_data_is_not_promoted,
