@@ -24,20 +24,40 @@ void is_refused(const std::string& text, const char* message) {
     contains(read ? "it was accepted" : read.error().text(), message);
 }
 
+recipe::recipe filled_in(const std::filesystem::path& file) {
+    const std::string text = read_file_unchanged(file).value();
+    recipe::values known = {{"resource", "a"},        {"device", "/dev/drbd0"},
+                            {"directory", "/srv/a"},  {"links", "/etc/l.conf"},
+                            {"address", "fd00::1"},   {"length", "64"},
+                            {"network", "fd00::/64"}, {"interface", "eth0"}};
+    const recipe::requirements needed = recipe::parse_requirements(text, "f").value();
+    for (const auto& each : needed.variables) {
+        known[each.name] = "/x";
+    }
+    return recipe::parse_recipe(recipe::fill_in(text, "f", known).value(), "f", "a").value();
+}
+
+// Users have copied them as their own.
+void the_recipes_of_release_0_3_keep_their_meaning(void**) {
+    const std::map<std::string, std::vector<std::string>> links = {
+        {"iscsi", {"/etc/tgt"}},
+        {"mariadb", {"/etc/mysql", "/x"}},
+        {"nfs", {"/var/lib/nfs", "/etc/exports"}},
+        {"postgresql", {"/etc/postgresql", "/var/lib/postgresql"}},
+        {"samba", {"/etc/samba", "/var/lib/samba"}}};
+    for (const auto& [name, paths] : links) {
+        const recipe::recipe read = filled_in(RELEASED_RECIPES "/" + name + ".conf");
+        assert_true(read.links == paths);
+        assert_true(read.access.empty());
+        assert_int_equal(read.files.size(), name == "nfs" ? 4 : 0);
+        assert_int_equal(read.steps.size(), name == "nfs" ? 6 : 5);
+    }
+}
+
 void each_shipped_recipe_serves_both_managers(void**) {
     int count = 0;
     for (const auto& file : std::filesystem::directory_iterator(RECIPES)) {
-        const std::string text = read_file_unchanged(file.path()).value();
-        recipe::values known = {{"resource", "a"},        {"device", "/dev/drbd0"},
-                                {"directory", "/srv/a"},  {"links", "/etc/l.conf"},
-                                {"address", "fd00::1"},   {"length", "64"},
-                                {"network", "fd00::/64"}, {"interface", "eth0"}};
-        const recipe::requirements needed = recipe::parse_requirements(text, "f").value();
-        for (const auto& each : needed.variables) {
-            known[each.name] = "/x";
-        }
-        const auto read =
-            recipe::parse_recipe(recipe::fill_in(text, "f", known).value(), "f", "a").value();
+        const recipe::recipe read = filled_in(file.path());
         contains(recipe::with_services("", "g", read, "a").value(),
                  "        address fd00::1/64 eth0;");
         contains(recipe::crm_text(read, "a", "ms").value(),
@@ -182,6 +202,7 @@ void the_services_go_into_the_section_and_all_else_stays(void**) {
 
 int main() {
     const CMUnitTest tests[] = {
+        cmocka_unit_test(the_recipes_of_release_0_3_keep_their_meaning),
         cmocka_unit_test(each_shipped_recipe_serves_both_managers),
         cmocka_unit_test(a_value_is_filled_in_only_as_a_plain_word),
         cmocka_unit_test(a_wrong_recipe_is_refused_with_its_line),
