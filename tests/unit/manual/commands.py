@@ -19,8 +19,8 @@ REDIRECTIONS = {">", ">>", "<", ">&"}
 # Of other packages, which need not be installed here.
 UNITS_OF_OTHERS = ("postgresql", "wg-quick@")
 # Programs of Debian and of the other packages that a cluster is made of: their long options are looked for.
-SYSTEM = {"apt-get", "blockdev", "chmod", "corosync-quorumtool", "cp", "crm_mon", "dd", "find", "journalctl", "lockstepd",
-          "dpkg-buildpackage", "e2fsck", "ln", "mkdir", "mkfs.ext4", "mount", "rm", "rmmod", "stonith_admin", "umount", "useradd"}
+SYSTEM = {"apt-get", "blockdev", "chmod", "chown", "corosync-quorumtool", "cp", "crm_mon", "dd", "find", "journalctl", "lockstepd",
+          "dpkg-buildpackage", "e2fsck", "ln", "mkdir", "mkfs.ext4", "mount", "rm", "rmmod", "stonith_admin", "umount", "uname", "useradd"}
 
 
 def simple_commands(line: str) -> list[list[str]]:
