@@ -270,13 +270,6 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
     case state::peer_state_meaning::handshake:
         break;
     }
-    if (target.state.connection == connection::starting_sync_t && there == connection::connected) {
-        // The peer sends no bitmap for a full sync that it has agreed to since.
-        marker("invalidate-crosses-comparison");
-        peer_.reconnect("an invalidate has crossed a forced promotion: reconnecting to compare the "
-                        "disks");
-        return;
-    }
     if (!target.own.has_disk(disk::negotiating)) {
         finish_state(target, facts, view, view.connection);
         return;
@@ -471,8 +464,23 @@ bool volume_handshake::has_all_that_was_sent(const peer_volume& target) const {
            (!target.may_cache_writes || target.own.has_disk(disk::up_to_date));
 }
 
+// The peer has agreed to a full sync since it sent this STATE, and sends no bitmap for that.
+static bool crosses_invalidate(const peer_volume& target, const state::peer_state_facts& facts,
+                               connection next) {
+    const connection now = target.state.connection;
+    return next == connection::wf_bitmap_t && facts.reported.connection == connection::connected &&
+           (now == connection::starting_sync_t ||
+            (now == connection::wf_sync_uuid && facts.own.connection != now));
+}
+
 void volume_handshake::finish_state(peer_volume& target, const state::peer_state_facts& facts,
                                     const state::peer_state_view& view, connection next) {
+    if (crosses_invalidate(target, facts, next)) {
+        marker("invalidate-crosses-comparison");
+        peer_.reconnect("an invalidate has crossed a forced promotion: reconnecting to compare the "
+                        "disks");
+        return;
+    }
     if (state::cannot_thaw(target.whole_state(), view, next,
                            notes(target.own).new_generation_due) &&
         !has_all_that_was_sent(target)) {
