@@ -67,7 +67,7 @@ bool is_writer(const peer* each) {
 bool is_watched(const peer* each) {
     return (each->net.protocol == options::protocol::a ||
             each->net.resync_undo == options::resync_undo::yes) &&
-           (!each->link.up || each->handshake.peer_is_lockstep());
+           (!each->is_connected() || each->handshake.peer_is_lockstep());
 }
 
 // Without a writer it is unknown which peer will be next, so all of them count.
@@ -178,6 +178,7 @@ void rollback_point::write_arrives(const peer& from) {
 
 void rollback_point::writes_lose_order() {
     if (is_distant_copy(context_)) {
+        marker("held-epochs-at-link-loss");
         const bool is_consistent_afterwards = !is_recorded() || recovery_.has_value();
         begin();
         if (is_consistent_afterwards) {
