@@ -132,10 +132,9 @@ class History:
 
     def burst_until_resync(self):
         self.recover()
-        self.it.limit_rate(self.far, "16mbit")
-        self.write(400, 0)
+        self.it.limit_rate(self.far, "3mbit")
+        self.write(200, 0)
         until(lambda: any(each["disk-state"] == "Inconsistent" for each in status(self.far)["devices"]), self.it.described, 60)
-        self.it.limit_rate(self.far, "2mbit")
 
     def lose_site(self):
         for node in self.local:
