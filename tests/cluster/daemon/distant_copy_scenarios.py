@@ -113,6 +113,30 @@ def the_local_peer_takes_over_with_all_writes_while_the_copy_lags(it, mesh):
     status_says(it.beta, "Safe: ")
 
 
+def a_backlog_holds_up_neither_the_loss_of_the_secondary_nor_a_move(it, mesh):
+    """The link would need minutes for the backlog."""
+    def lags(node):
+        gamma = peer_devices(node)["gamma"]
+        return gamma.get("lag-bytes", 0) + (gamma["out-of-sync"] << 10) > 4 << 20
+
+    mesh.limit_rate(mesh.gamma, "1mbit")
+    it.beta.shell("head -c 20M /dev/urandom >/srv/last && sync /srv/last")
+    it.power_off(it.alpha)
+    it.beta.shell("date >/srv/alone && sync /srv/alone")
+    expect(lags(it.beta), "the write has waited for the backlog")
+    same(peer_devices(it.beta)["gamma"]["peer-disk-state"], "UpToDate")
+    it.start(it.alpha)
+    status_says(it.beta, "Safe: ")
+    for old, new in ((it.beta, it.alpha), (it.alpha, it.beta)):
+        old.run("lockstep", "evict", "r0")
+        it.runs_on(new)
+        expect(lags(new), "the move has waited for the backlog")
+        until(lambda: len(it.resource(new)["record"]["in-sync"]) == 2, "the record lists both local nodes")
+    mesh.limit_rate(mesh.gamma, "10gbit")
+    mesh.in_sync()
+    status_says(it.beta, "Safe: ")
+
+
 def a_node_that_has_only_the_distant_data_is_not_promoted(it, mesh):
     it.alpha.run("drbdadm", "down", "r0")
     it.beta.shell("date >/srv/missed && sync /srv/missed")
@@ -148,6 +172,7 @@ def run_all():
             a_sync_target_with_a_rollback_point_stays_usable,
             a_full_resync_makes_the_copy_unusable,
             the_local_peer_takes_over_with_all_writes_while_the_copy_lags,
+            a_backlog_holds_up_neither_the_loss_of_the_secondary_nor_a_move,
             a_node_that_has_only_the_distant_data_is_not_promoted,
         ], it, mesh, is_story=True)
         if failed:
