@@ -155,6 +155,16 @@ bool same_endpoints(const config::resource& wanted, const config::resource& runn
            same_endpoint(peer_address(wanted), peer_address(running));
 }
 
+bool same_distant_options(const config::resource& wanted, const config::resource& running) {
+    const auto rows = options::distant_rows();
+    return std::ranges::all_of(rows,
+                               [&](const option_row& row) {
+                                   return same_option(wanted.net_options, running.net_options, row);
+                               }) &&
+           (!running.shows_written_defaults ||
+            same_written(rows, wanted.net_options, running.net_options));
+}
+
 bool same_tls(const config::resource& wanted, const config::resource& running) {
     const config::option* const name = config::find_option(running.net_options, "_name");
     return config::has_tls(wanted.net_options)
@@ -221,7 +231,7 @@ resource_difference compare(const config::resource& wanted, const config::resour
     out.net_options =
         !out.connect && running->peer != nullptr &&
         (!same_options(options::section::net, wanted.net_options, running->net_options) ||
-         !same_tls(wanted, *running));
+         !same_tls(wanted, *running) || !same_distant_options(wanted, *running));
     return out;
 }
 

@@ -100,6 +100,8 @@ void plan_peer(const session& run, const config::resource& owner, const mesh_pee
         running = nullptr;
     } else if (const auto wanted = connection_options(owner, peer);
                !same_options(options::object::connection, wanted, own_options(*running)) ||
+               (shows_written &&
+                !same_written(options::distant_rows(), wanted, own_options(*running))) ||
                needs_name(wanted, peer, *running)) {
         into.push_back(
             {stage::net_prerequisite,

@@ -180,6 +180,19 @@ result<> set_in(const std::array<binding<T>, Size>& all, section where, T& into,
 }
 
 template <class T, std::size_t Size>
+result<> set_tracked(const std::array<binding<T>, Size>& all, section where, T& into,
+                     std::string_view name, std::string_view text) {
+    const option_row* const row = find(where, name);
+    if (row == nullptr || row->written == nullptr) {
+        return set_in(all, where, into, name, text);
+    }
+    const bool is_written = text != unset_text(*row);
+    return set_in(all, where, into, name, is_written ? text : row->default_text).map([&] {
+        into.written.*row->written = is_written;
+    });
+}
+
+template <class T, std::size_t Size>
 std::string get_from(const std::array<binding<T>, Size>& all, section where, const T& from,
                      std::string_view name) {
     const option_row* row = find(where, name);
@@ -211,17 +224,11 @@ std::string_view unset_text(const option_row& row) {
 }
 
 result<> set(disk_options& into, std::string_view name, std::string_view text) {
-    const option_row* const row = find(section::disk, name);
-    if (row == nullptr || row->written == nullptr) {
-        return set_in(disk_bindings, section::disk, into, name, text);
-    }
-    const bool is_written = text != unset_text(*row);
-    return set_in(disk_bindings, section::disk, into, name, is_written ? text : row->default_text)
-        .map([&] { into.written.*row->written = is_written; });
+    return set_tracked(disk_bindings, section::disk, into, name, text);
 }
 
 result<> set(net_options& into, std::string_view name, std::string_view text) {
-    return set_in(net_bindings, section::net, into, name, text);
+    return set_tracked(net_bindings, section::net, into, name, text);
 }
 
 result<> set(resource_options& into, std::string_view name, std::string_view text) {
@@ -270,7 +277,8 @@ std::vector<setting> settings(const net_options& from) {
         }
     }
     for (const option_row& row : distant_rows()) {
-        if (std::string text = get(from, row.name); text != row.default_text) {
+        const bool is_written = row.written != nullptr && from.written.*row.written;
+        if (std::string text = get(from, row.name); text != row.default_text || is_written) {
             all.push_back({&row, std::move(text), false});
         }
     }

@@ -52,6 +52,7 @@ struct written_options {
     bool c_min_rate = false;
     bool disk_timeout = false;
     bool rs_discard_granularity = false;
+    bool buffer_size = false; // of net {}: while it is unset, it yields to sndbuf-size
 
     bool operator==(const written_options&) const = default;
 };
@@ -125,6 +126,7 @@ struct net_options {
     std::string peer_name; // in its certificate, alternatives after commas; empty: its address
     // Kept for `show` and adjust only; the table says why it changes nothing here.
     std::uint32_t unplug_watermark = 128;
+    written_options written;
 
     bool operator==(const net_options&) const = default;
 };

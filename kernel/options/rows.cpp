@@ -345,8 +345,9 @@ constexpr std::array resync_undo_words{
 };
 
 constexpr std::array net_rows_for_distance{
-    number_row(N, "buffer-size", "524288s", 0, 33554432, 's', "bytes",
-               "Memory for writes that a protocol A connection has not sent yet."),
+    tracked(&written_options::buffer_size,
+            number_row(N, "buffer-size", "524288s", 0, 33554432, 's', "bytes",
+                       "Memory for writes that a protocol A connection has not sent yet.")),
     boolean_row(N, "compress", "no", "Compress what this node sends, by zstd."),
     word_row(N, "resync-undo", "auto", resync_undo_words,
              "A sync target saves what the resync overwrites; auto: under protocol A."),

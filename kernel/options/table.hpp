@@ -51,7 +51,7 @@ struct option_row {
     // A number outside of the range becomes the nearest one inside, as DRBD does it: files of 8.3
     // have values that were in range then.
     bool clamped = false;
-    // Where disk_options records that it was written; null if the default is the same as no value.
+    // Where the options record that it was written; null if the default is the same as no value.
     bool written_options::*written = nullptr;
 };
 

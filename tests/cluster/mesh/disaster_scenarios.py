@@ -211,6 +211,26 @@ def a_burst_waits_in_memory_and_shows_as_lag(it):
     it.all_equal()
 
 
+def sndbuf_size_bounds_the_lag_unless_buffer_size_is_written(it):
+    def lag_bytes():
+        return max(each.get("lag-bytes", 0) for each in peer_devices(it.alpha).values())
+
+    try:
+        for it.count, far in ((2, it.beta), (3, it.gamma)):
+            begin(it, net="sndbuf-size 512k;")
+            for buffer_size in ("", "buffer-size 256M;", ""):
+                it.adjust(net=f"sndbuf-size 512k; {buffer_size}")
+                same(it.alpha.run("drbdadm", "-d", "adjust", "r0"), "")
+                it.limit_rate(far, "16mbit")
+                it.write(it.alpha, mib=40 if buffer_size else 8)
+                same(lag_bytes() > 3 << 20, bool(buffer_size))
+                it.limit_rate(far, "10gbit")
+                until(lambda: lag_bytes() == 0, "the buffer is empty")
+                it.all_equal()
+    finally:
+        it.count = 3
+
+
 def a_full_buffer_follows_on_congestion(it):
     begin(it, "buffer-size 4M; on-congestion pull-ahead;")
     it.limit_rate(it.gamma, "4mbit")
@@ -252,6 +272,7 @@ def run_all():
             a_pair_is_rolled_back_and_later_resynced,
             a_resync_beyond_the_limit_is_announced_and_ends_all_the_same,
             a_burst_waits_in_memory_and_shows_as_lag,
+            sndbuf_size_bounds_the_lag_unless_buffer_size_is_written,
             a_full_buffer_follows_on_congestion,
             the_link_is_compressed_also_under_tls,
         ], TwoSites.started(cluster)) else 0

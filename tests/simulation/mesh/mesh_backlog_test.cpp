@@ -272,9 +272,9 @@ void sndbuf_size_takes_the_place_of_an_unset_buffer_size(void**) {
         mesh_settings given = sites(2);
         assert_true(options::set(given.each.net, "sndbuf-size", "512k").has_value());
         assert_true(!has_buffer_size ||
-                    options::set(given.each.net, "buffer-size", "64M").has_value());
+                    options::set(given.each.net, "buffer-size", "256M").has_value());
         mesh_story it(given);
-        assert_int_equal(it.between(0, 1).send_buffers[0], has_buffer_size ? 64 << 20 : 0);
+        assert_int_equal(it.between(0, 1).send_buffers[0], has_buffer_size ? 256 << 20 : 0);
     }
 }
 

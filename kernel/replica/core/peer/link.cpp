@@ -326,7 +326,8 @@ instant link::last_progress() {
 
 // As in DRBD, sndbuf-size bounds what protocol A can lose, unless the user has chosen a buffer too.
 static std::uint64_t send_buffer_bytes(const options::net_options& net) {
-    const bool is_chosen = net.buffer_size_sectors != options::net_options{}.buffer_size_sectors;
+    const bool is_chosen = net.written.buffer_size ||
+                           net.buffer_size_sectors != options::net_options{}.buffer_size_sectors;
     return net.sndbuf_size == 0 || is_chosen ? std::uint64_t{net.buffer_size_sectors} * 512 : 0;
 }
 
