@@ -141,11 +141,12 @@ def keeps_its_last_writes(it, far):
         has(far.run("drbdsetup", "status"), "awaits-discard:yes")
     has(far.run("cat", LOG), "data from before the takeover")
     # As doc/disaster-recovery.md has it.
+    it.alpha.write("/etc/drbd.conf", it.text(options="quorum off;"))
+    it.alpha.run("drbdadm", "adjust", "r0")
     it.alpha.try_run("drbdadm", "disconnect", "r0")
-    if len(local) > 1:
-        it.alpha.run("drbdsetup", "resource-options", "r0", "--quorum=off")
     it.alpha.run("drbdadm", "primary", "--force", "r0")
     same(it.checksum(it.alpha, mib=8), last)
+    it.alpha.write("/etc/drbd.conf", it.text())
     for node in local:
         node.shell("drbdadm secondary r0; drbdadm disconnect r0; drbdadm connect --discard-my-data r0")
     for node in it.hosts:
