@@ -157,8 +157,8 @@ class History:
         steps.append(self.burst_until_resync if ends_in_resync else self.draw.choice([self.burst, self.cut, self.grow]))
         for step in steps:
             print(f"# {step.__name__}", flush=True)
-            step()
             self.write(self.draw.randrange(1, 30))
+            step()
         self.lose_site()
 
 
