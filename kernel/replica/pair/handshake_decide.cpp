@@ -195,6 +195,14 @@ void volume_handshake::state_received(peer_volume& target, const wire::state_wor
                         "disk. If this persists, attach its disk, or demote it");
         return;
     }
+    if (facts.reported.connection == connection::ahead && target.connected() &&
+        target.own.state.disk == disk::negotiating) {
+        // That STATE is about our previous disk. As Behind, this one would never be compared.
+        marker("ahead-meets-next-disk");
+        peer_.reconnect("a disk was attached while the peer pulled ahead: reconnecting to compare "
+                        "the disks");
+        return;
+    }
     // A full sync needs no bitmaps; where they are exchanged the peer has compared something.
     const connection there = facts.reported.connection;
     const bool in_full_sync =
