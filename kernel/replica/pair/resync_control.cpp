@@ -196,6 +196,12 @@ void resync_control::sync_uuid_received(peer_volume& target, std::uint64_t sync_
                         "reconnecting to compare the disks");
         return;
     }
+    if (target.state.connection == connection::wf_bitmap_t && peer_.handshake.peer_is_lockstep()) {
+        marker("full-sync-meets-bitmap-target");
+        peer_.reconnect("the peer started a resync without its bitmap: reconnecting to compare the "
+                        "disks");
+        return;
+    }
     if (!waited_for || target.own.disk == nullptr) {
         all_.log(log_level::info, target, "unexpected SYNC_UUID ignored");
         return;
