@@ -81,6 +81,7 @@ void peer_writes::received(peer_request& write) {
         peer_.requests.release(write);
         return;
     }
+    write.failed = !target.own.has_disk();
     stream_position += write.sectors();
     const bool is_accepted = context_.plane->writes.accept(write);
     ++target.counters.unacked;
@@ -134,6 +135,13 @@ void peer_writes::admit(peer_request& write) {
         if (target.own.state.disk >= disk::inconsistent) {
             context_.log(log_level::error, target, "no disk for a write of the peer");
         }
+        done(write, EIO);
+        return;
+    }
+    // It has waited in its epoch since an earlier disk. The resync of this one may already have
+    // brought a later write of these blocks.
+    if (write.failed && write.size != 0) {
+        marker("write-meets-next-disk");
         done(write, EIO);
         return;
     }
@@ -405,6 +413,7 @@ void peer_writes::end_waits(volume& target) {
 void peer_writes::disk_given_up(volume& target) {
     for (peer_request* each : target.peer_requests) {
         each->extent_held = false;
+        each->failed |= each->what == peer_request::kind::write;
     }
     intrusive_list<peer_request, in_waiting> waiting;
     waiting.append(target.peer_waiting_log);
