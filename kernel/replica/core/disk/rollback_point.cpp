@@ -325,9 +325,11 @@ void rollback_point::judge_stored_ids() {
     if (any_volume(context_, [](const volume& each) { return !each.is_client && !has_id(each); })) {
         const bool has_lost_point = is_complete_ || any_volume(context_, has_reason) ||
                                     any_volume(context_, is_inconsistent);
-        has_lost_point ? give_up(any_volume(context_, is_blank) ? copy_state::first_sync
-                                                                : copy_state::not_saved)
-                       : remove_ids(copy_state::unknown);
+        // While this engine has a point, only a detached disk can lack its id.
+        const copy_state reason = any_volume(context_, is_blank) ? copy_state::first_sync
+                                  : is_complete_                 ? copy_state::disk_was_missing
+                                                                 : copy_state::not_saved;
+        has_lost_point ? give_up(reason) : remove_ids(copy_state::unknown);
     } else if (all_volumes(context_, [&](const volume& each) {
                    return each.is_client || is_rolled_back(each);
                })) {
