@@ -396,7 +396,11 @@ void local_disk::superblock_flushed(int error) {
     }
     // First, because the superblock clears the padding that may hold their only copy. Not for
     // write_ahead(): the new place of the log may still be in use.
-    if (checkpoints_due_ && !bitmap_held_) {
+    // A move that a detach has cut off may be writing that block already.
+    const bool is_under_way =
+        log_request_.under_way() && log_request_.offset == checkpoint_block_offset();
+    marker("checkpoint-block-in-failed-move", checkpoints_due_ && is_under_way);
+    if (checkpoints_due_ && !bitmap_held_ && !is_under_way) {
         write_checkpoint_block(super_request_, [](disk_request& done, int result) {
             auto& self = *static_cast<local_disk*>(done.owner);
             self.checkpoints_due_ = result != 0;
