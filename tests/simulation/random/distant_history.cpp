@@ -130,7 +130,8 @@ private:
         const instant pause = milliseconds(random.percent(50) ? 3 : random.percent(50) ? 30 : 300);
         for (auto turns = random.between(1, 15); turns > 0 && changes < goal; --turns) {
             promote_if_needed();
-            write_some(any_volume(), random.between(1, 3));
+            const volume_number volume = any_volume();
+            write_some(volume, random.between(1, 3));
             run_until([&] { return changes >= goal; }, random.below(pause));
         }
     }
@@ -156,7 +157,8 @@ private:
 
     void disturb_link() {
         constexpr std::array kinds{"cut off", "cut off", "cut", "flap", "break", "hold up"};
-        faults_.cause(kinds.at(random.below(kinds.size())), distant_, any_local());
+        const char* const kind = kinds.at(random.below(kinds.size()));
+        faults_.cause(kind, distant_, any_local());
         if (random.percent(40)) {
             for (int turn = 0; turn < 8; ++turn) {
                 write_some(any_volume(), 2);
@@ -169,7 +171,8 @@ private:
     void disturb_distant_node() {
         constexpr std::array kinds{"crash", "reboot", "kill", "disk is slow", "flushes are slow"};
         if (nodes[distant_]->alive()) {
-            faults_.cause(kinds.at(random.below(kinds.size())), distant_, any_local());
+            const char* const kind = kinds.at(random.below(kinds.size()));
+            faults_.cause(kind, distant_, any_local());
         }
     }
 

@@ -301,7 +301,8 @@ void history::lose_disk_and_kill() {
     const volume_number volume = any_volume();
     const std::uint64_t end = at(side).device_size(volume);
     for (unsigned count = 0; count < 4 && end >= 1024 && up(side); ++count) {
-        world_.write(side, volume, choices_.below(end / 8) * 8, 8, choices_.percent(50));
+        const bool is_fua = choices_.percent(50);
+        world_.write(side, volume, choices_.below(end / 8) * 8, 8, is_fua);
         pause(choices_.percent(50) ? 0 : millisecond);
     }
     if (choices_.percent(50) && up(side)) {

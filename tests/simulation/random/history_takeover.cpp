@@ -34,7 +34,8 @@ void history::stop_for_a_while(unsigned side) {
     world_.run_for(600 * millisecond);
     world_.read(side, 0, 0, 8);
     pause(2 * millisecond);
-    at(side).stand_still(choices_.between(2 * second, 4 * second), choices_.percent(50));
+    const bool is_asleep = choices_.percent(50);
+    at(side).stand_still(choices_.between(2 * second, 4 * second), is_asleep);
     world_.run_for(100 * millisecond);
     world_.net.faults.cut = true;
 }

@@ -106,10 +106,11 @@ private:
         for (unsigned left = 1 + below(3); left > 0 && nodes[primary_]->requests_open() < 16;
              --left) {
             const operation kind = kinds.at(random.below(kinds.size()));
+            const bool is_fua = kind == operation::write && random.percent(30);
+            const std::uint64_t extent = random.below(extents_);
             submit(primary_, 0, kind,
-                   random.below(extents_) * format::al_extent_sectors +
-                       8 * random.between(1, used_blocks),
-                   8, kind == operation::write && random.percent(30));
+                   extent * format::al_extent_sectors + 8 * random.between(1, used_blocks), 8,
+                   is_fua);
         }
     }
 

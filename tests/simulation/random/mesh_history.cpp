@@ -200,8 +200,9 @@ private:
                 } else if (kind < 43 && has_all_faults_) {
                     discard(id, any_volume(), first, sectors);
                 } else {
+                    const bool is_fua = random.percent(30);
                     submit(id, any_volume(), kind < 45 ? operation::write_zeroes : operation::write,
-                           first, sectors, random.percent(30));
+                           first, sectors, is_fua);
                 }
             }
         }
@@ -566,7 +567,8 @@ const std::array<mesh_history::trouble, 19> mesh_history::usual_troubles{{
      }},
     {"detach",
      [](mesh_history& it, unsigned id, unsigned) {
-         it.engine(id).detach(it.any_volume(), it.random.percent(30), it.tracked(id));
+         const bool is_forced = it.random.percent(30);
+         it.engine(id).detach(it.any_volume(), is_forced, it.tracked(id));
      }},
     {"disk dies"},
     {"disk errs"},
