@@ -60,6 +60,7 @@ private:
     std::string service_trouble() const;
     verdict without_primary() const;
     std::string heirs() const;
+    const voter* offline_with_current_data() const;
     std::optional<verdict> against_data() const;
     std::optional<verdict> against_votes(const voter& lost) const;
     std::optional<verdict> against_votes() const;
@@ -161,6 +162,15 @@ std::optional<verdict> judge::against_quorum() const {
     return std::nullopt;
 }
 
+// The Primary's engine still replicates to it, so drbdadm status would show nothing wrong.
+const voter* judge::offline_with_current_data() const {
+    const auto found = std::ranges::find_if(cluster_.voters, [this](const voter& each) {
+        return !each.here && primary_->connected && resource_.last_record &&
+               std::ranges::count(resource_.last_record->in_sync, each.name) != 0;
+    });
+    return found != cluster_.voters.end() ? &*found : nullptr;
+}
+
 std::optional<verdict> judge::against_data() const {
     const std::vector<replica>& all = resource_.replicas;
     const auto other = std::ranges::find_if(
@@ -178,9 +188,13 @@ std::optional<verdict> judge::against_data() const {
     }
     if (other == all.end() ||
         (!primary_->current && std::ranges::count_if(all, has_current_data) < 2)) {
+        const voter* const offline = offline_with_current_data();
         return not_safe(fmt::format(
-            "if {} died now, no online node would have current data. See drbdadm status {}.",
-            called(primary_->current ? primary_->node : other->node), resource_.name));
+            "if {} died now, no online node would have current data. {}.",
+            called(primary_->current ? primary_->node : other->node),
+            offline != nullptr
+                ? fmt::format("{} is in sync, but its lockstepd is offline", offline->name)
+                : "See drbdadm status " + resource_.name));
     }
     if (auto found = against_quorum()) {
         return found;

@@ -90,8 +90,8 @@ class Course:
         causes = {
             r"(?:writes|keeps data in) (/[^ ,]+)": self.lies_outside,
             r"nothing of the service listens at its address (\d[\d.]*\d)": lambda address: self.service.records(address) is None,
-            r"no online node would have current data":
-                lambda: not self.current_standbys() or {each.name for each in self.standbys()} <= set(self.stopped_daemons()),
+            r"(\w+) is in sync, but its lockstepd is offline": lambda name: name in self.stopped_daemons() and self.current_standbys(),
+            r"no online node would have current data. See": lambda: not self.current_standbys(),
             r"a host or a disk is missing|would have no quorum": lambda: len(self.current_standbys()) < len(self.standbys()),
             r"Start lockstepd on (\w+)": lambda name: name in self.stopped_daemons(),
         }
