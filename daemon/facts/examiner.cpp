@@ -281,7 +281,7 @@ void examiner::review_files(const std::string& resource, service& its, storage_m
     its.data_paths_outside.clear();
     for (const std::string& path : its.lookup.data_paths()) {
         if (class_of_data_path(path, its.is.local_files, storages) == file_class::state) {
-            its.data_paths_outside.push_back(path);
+            its.data_paths_outside.push_back(mounts::real_path(path));
         }
     }
 }
