@@ -70,13 +70,14 @@ class Course:
             nonlocal said, since
             if (now := self.site.verdict("r0", self.primary)) != said:
                 said, since = now, time.monotonic()
-            return re.search(r"Safe:|Not safe:", said) and time.monotonic() - since > SETTLED_S
+            return re.search(r"Safe:|Not safe", said) and time.monotonic() - since > SETTLED_S
         until(has_settled, lambda: f"a lasting verdict; the last one is: {said}", 120)
         self.tell(said)
         return said
 
     def lies_outside(self, path):
-        return not self.primary.run("findmnt", "--noheadings", "--output", "FSROOT,TARGET", "--target", path).endswith(" /srv/r0\n")
+        """It must be the real place, and not a link that leads there."""
+        return self.primary.run("realpath", "--canonicalize-existing", path) == f"{path}\n" and not path.startswith("/srv/r0/")
 
     def current_standbys(self):
         return [each for each in peer_devices(self.primary).values()
@@ -92,6 +93,7 @@ class Course:
             r"nothing of the service listens at its address (\d[\d.]*\d)": lambda address: self.service.records(address) is None,
             r"(\w+) is in sync, but its lockstepd is offline": lambda name: name in self.stopped_daemons() and self.current_standbys(),
             r"no online node would have current data. See": lambda: not self.current_standbys(),
+            r"the peer's disk is missing": lambda: status(self.standbys()[0])["devices"][0]["disk-state"] == "Diskless",
             r"a host or a disk is missing|would have no quorum": lambda: len(self.current_standbys()) < len(self.standbys()),
             r"Start lockstepd on (\w+)": lambda name: name in self.stopped_daemons(),
         }
@@ -104,10 +106,10 @@ class Course:
         """Ends with a failover, and with all nodes back."""
         self.write()
         said = self.settled_verdict()
-        if "Not safe:" in said:
+        if "Not safe" in said:
             expect(self.cause_is_true(said), f"the named cause is false: {said}")
             said = self.after_a_habit()
-        if "Not safe:" in said:
+        if "Not safe" in said:
             expect(self.cause_is_true(said), f"the named cause is false: {said}")
             repair()
             self.site.until_safe("r0", self.primary)

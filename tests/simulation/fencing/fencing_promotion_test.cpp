@@ -414,8 +414,9 @@ void so_does_who_has_not_heard_the_answer_of_that_peer(void**) {
         std::array<std::byte, 8> state_header{};
         store_big(state_header.data(),
                   0x8620ec20'00000000U | static_cast<std::uint64_t>(wire::command::state));
-        const auto from_state =
-            is_deaf ? bytes.begin() : std::ranges::search(bytes, state_header).begin();
+        const auto from_state = is_deaf ? bytes.begin()
+                                        : std::search(bytes.begin(), bytes.end(),
+                                                      state_header.begin(), state_header.end());
         is_deaf |= from_state != bytes.end();
         bytes.erase(from_state, bytes.end());
     };

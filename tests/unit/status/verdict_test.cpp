@@ -101,7 +101,7 @@ void what_keeps_the_standby_from_taking_over_is_named(void**) {
     now.says(urgency::soon, "beta would have the data, but could not run the services.");
     now.r0.replicas[1].current = false;
     now.says(urgency::soon, "if this node died now, no online node would have current data. See");
-    now.r0.last_record.emplace().in_sync = {"alpha", "beta"};
+    now.r0.last_record = cluster_status::record{"alpha", {"alpha", "beta"}};
     now.cluster.voters[1].here = false;
     now.says(urgency::soon, "current data. beta is in sync, but its lockstepd is offline.");
     now.r0.protects = false;
