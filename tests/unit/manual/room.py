@@ -18,6 +18,7 @@ def enter(stage: str) -> None:
                    {**os.environ, "LOCKSTEP_MANUAL_ROOM": "inside"})
     for words in (("mount", "-t", "tmpfs", "tmpfs", ROOM), ("mount", "-t", "tmpfs", "tmpfs", "/run"),
                   ("hostname", "alpha"), ("ip", "link", "set", "lo", "up"),
+                  ("ip", "link", "add", "eth0", "type", "veth", "peer", "name", "switch"),
                   *(("ip", "addr", "add", f"{each}/24", "dev", "lo") for each in ADDRESSES)):
         subprocess.run(words, check=True)
     os.mkdir(f"{ROOM}/home")
