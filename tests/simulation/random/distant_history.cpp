@@ -344,17 +344,19 @@ private:
     }
 
     // A growth that the distant node has missed is undone, so only its size counts.
-    bool equals_distant_node(unsigned id) {
+    std::string difference_from_distant_node(unsigned id) {
         for (volume_number volume = 0; volume < volumes(); ++volume) {
             std::vector<std::byte> own(nodes[id]->device_size(volume) * sector_bytes);
             std::vector<std::byte> distant(nodes[distant_]->device_size(volume) * sector_bytes);
             nodes[id]->data_disk(volume).read_now(0, own);
             nodes[distant_]->data_disk(volume).read_now(0, distant);
             if (own != distant) {
-                return false;
+                return fmt::format("volume {} differs from sector {} on", volume,
+                                   (std::ranges::mismatch(own, distant).in1 - own.begin()) /
+                                       sector_bytes);
             }
         }
-        return true;
+        return {};
     }
 
     void bring_site_back() {
@@ -405,9 +407,14 @@ private:
         run_for(seconds(1));
         for (unsigned id = 0; id < size(); ++id) {
             const replica::resource_status status = nodes[id]->status();
-            if (!has_write(id, later) || !equals_distant_node(id) ||
-                std::ranges::any_of(status.peers, &replica::peer_status::awaits_discard)) {
-                fail_with(fmt::format("node {} has not recovered from the takeover", id));
+            const std::string problem =
+                !has_write(id, later) ? "it lacks the later write"
+                : std::ranges::any_of(status.peers, &replica::peer_status::awaits_discard)
+                    ? "it still awaits a discard"
+                    : difference_from_distant_node(id);
+            if (!problem.empty()) {
+                fail_with(
+                    fmt::format("node {} has not recovered from the takeover: {}", id, problem));
             }
         }
     }

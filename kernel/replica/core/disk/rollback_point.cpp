@@ -419,6 +419,11 @@ void rollback_point::settle() {
         const volume* const target = context_.find(entry.first);
         return target == nullptr || target->disk == nullptr; // the host has closed it, and keeps it
     });
+    // Another disk may be attached in its place before the point has begun.
+    if (!origins_.empty() && any_volume(context_, is_missing)) {
+        marker("disk-lost-before-rollback-point");
+        give_up(copy_state::disk_was_missing);
+    }
     if (step_ != step::idle && !any_volume(context_, is_storing)) {
         finish_step();
     }
