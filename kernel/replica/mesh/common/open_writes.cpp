@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "kernel/base/marker.hpp"
 #include "kernel/replica/mesh/common/predicates.hpp"
 
 namespace lockstep::replica::mesh {
@@ -165,6 +166,11 @@ void open_write_list::clear_marks(peer_volume& peer_device) {
         return;
     }
     volume& device = peer_device.own;
+    // A growth marks its new part while the peers still count as in sync.
+    if (device.move != nullptr) {
+        marker("marks-kept-during-growth");
+        return;
+    }
     peer_device.bits().clear_all();
     each_write(device, [&](const open_write& write) {
         if (write.is_marked && needs_mark(write, peer_device)) {
