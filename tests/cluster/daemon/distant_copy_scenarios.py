@@ -44,8 +44,8 @@ def all_nodes_show_the_lag(it, mesh):
 
 def no_command_takes_the_quorum_while_the_copy_is_away(it, mesh):
     mesh.gamma.power_off()
-    has(status_says(it.voter, "Not safe: if alpha died now, the engine on beta would have no quorum. The vote of gamma"),
-        "The distant copy on gamma has been away since")
+    status_says(it.voter, "Not safe: if alpha died now, the engine on beta would have no quorum. The vote of gamma")
+    status_says(it.voter, "The distant copy on gamma has been away since")  # that is alpha's report, not beta's
     status_says(it.beta, "gamma: distant copy, has been away")
     until(lambda: it.beta.try_run("lockstep", "may-stop", "r0").returncode == 3, "beta knows that the Primary needs it")
     for node, command in ((it.alpha, "lockstep standby"), (it.voter, "lockstep standby beta"), (it.beta, "lockstep leave"),
