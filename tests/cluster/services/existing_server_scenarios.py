@@ -318,7 +318,7 @@ def add_disks(site):
 
 def run():
     stage, group = sys.argv[1:]
-    with server_cluster("existing", stage, pacemaker=group == "pacemaker", before_boot=add_disks) as site:
+    with server_cluster(f"existing-{group}", stage, pacemaker=group == "pacemaker", before_boot=add_disks) as site:
         if group == "own":
             install_notes(site)
         return run_scenarios(GROUPS[group], site)

@@ -187,7 +187,7 @@ def run():
         the_agent_treats_the_members_of_a_group,
         the_check_is_no_argument_of_a_process,
     ])
-    with server_cluster("facts-systemd", sys.argv[1], pacemaker=UNDER_PACEMAKER, before_boot=add_disks) as site:
+    with server_cluster("facts-pacemaker" if UNDER_PACEMAKER else "facts-systemd", sys.argv[1], pacemaker=UNDER_PACEMAKER, before_boot=add_disks) as site:
         failed = run_scenarios(scenarios, site)
         if failed:
             print("#", site.alpha.try_run("journalctl", "-u", "lockstepd", "-n", "80").stdout.replace("\n", "\n# "))
