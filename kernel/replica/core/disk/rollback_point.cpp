@@ -347,8 +347,12 @@ void rollback_point::judge_stored_ids() {
 // Resync data may contain writes whose predecessors still wait in their epochs, so the disks are
 // consistent only when those are durable.
 bool rollback_point::has_recovered() {
-    if (any_volume(context_,
-                   [](const volume& each) { return is_missing(each) || is_inconsistent(each); })) {
+    const bool lacks_write = std::ranges::any_of(
+        context_.peers, [](const peer* each) { return each->epochs.has_failed(); });
+    marker("recovery-waits-for-lost-write", lacks_write);
+    if (lacks_write || any_volume(context_, [](const volume& each) {
+            return is_missing(each) || is_inconsistent(each);
+        })) {
         recovery_.reset();
         return false;
     }

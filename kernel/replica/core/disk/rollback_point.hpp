@@ -41,6 +41,8 @@ public:
     void write_arrives(const peer& from);
     // Writes of several epochs are about to go to the disks at once.
     void writes_lose_order();
+    // The disks lack a write that they have received, so only a resync makes them consistent.
+    void writes_were_lost() { recovery_.reset(); }
     // The host cannot save a block.
     void saving_failed();
 

@@ -229,6 +229,14 @@ void peer_epochs::disk_lost() {
     context_.defer([this] { advance(); });
 }
 
+bool peer_epochs::has_failed() const {
+    bool has = false;
+    for (const peer_epoch* each : epochs_) {
+        has |= each->failed;
+    }
+    return has;
+}
+
 void peer_epochs::link_lost(intrusive_list<peer_request, in_waiting>& held_back) {
     while (peer_epoch* each = epochs_.pop_front()) {
         held_back.append(each->waiting);

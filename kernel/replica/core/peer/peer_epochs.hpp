@@ -71,6 +71,8 @@ public:
     void barrier_received(const wire::barrier& barrier);
     // UNPLUG_REMOTE: the peer waits for what has ended so far.
     void hurry();
+    // A write of an open epoch is lost, and the peer has not marked it yet.
+    bool has_failed() const;
     std::uint32_t open() const { return static_cast<std::uint32_t>(epochs_.size()); }
 
     // There are none any more. What they held back is put behind `held_back`.

@@ -474,10 +474,14 @@ void peer_writes::link_lost() {
     });
     // Writes that are with the disk end by themselves; nobody waits for them.
     intrusive_list<peer_request, in_waiting> held_back;
+    const bool has_lost_writes = peer_.epochs.has_failed();
     peer_.epochs.link_lost(held_back);
     drop_waiting(held_back);
     if (!held_back.empty()) {
         context_.rollback.writes_lose_order();
+    }
+    if (has_lost_writes) {
+        context_.rollback.writes_were_lost();
     }
     // Whatever they waited for is not going to be acknowledged any more.
     while (peer_request* write = held_back.pop_front()) {
