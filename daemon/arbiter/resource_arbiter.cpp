@@ -359,7 +359,9 @@ bool resource_arbiter::keep_set(const resource_record& record) {
     }
     // A disk that was only attached anew has what it had. Whose lacks something is seen when they
     // are compared; until then the one that has it all is not to leave in favour of the other.
-    const bool lacks_something = !engine_->up_to_date && !engine_->maybe_up_to_date;
+    // A forced promotion may report its role before its disk, which is then still Consistent.
+    const bool lacks_something =
+        !engine_->up_to_date && !engine_->maybe_up_to_date && !engine_->consistent;
     if (member && lacks_something && record.in_sync.size() > 1) {
         if (!engine_->primary && ports_.now() < believed_until_) {
             wake_at(believed_until_);

@@ -162,6 +162,24 @@ void a_primary_that_goes_on_alone_by_force_says_so(void**) {
     assert_true(here.kept.in_sync == node_set{self});
 }
 
+// events2 reports the role and the disk in two lines, and a busy node may pause between them.
+void a_forced_promotion_whose_role_is_reported_first_keeps_the_node_in_sync(void**) {
+    returned back(false);
+    node& here = back.it;
+    here.kept.primary = self;
+    here.arbiter.want_primary(true);
+    here.engine([](engine_facts& its) {
+        its.primary = true;
+        its.maybe_up_to_date = false;
+    });
+    assert_false(here.proposed.has_value());
+    here.engine([](engine_facts& its) {
+        its.up_to_date = true;
+        its.consistent = false;
+    });
+    assert_string_equal(here.commit().c_str(), "leave 2");
+}
+
 void a_link_stays_ours_though_the_daemon_stood_still_before_it_heard_of_the_drop(void**) {
     node here;
     resource_settings settings;
@@ -239,6 +257,7 @@ void a_peer_that_has_left_is_put_back_by_a_report_of_a_later_link(void**) {
 
 int main() {
     const CMUnitTest tests[] = {
+        cmocka_unit_test(a_forced_promotion_whose_role_is_reported_first_keeps_the_node_in_sync),
         cmocka_unit_test(without_a_device_it_waits_for_the_peer),
         cmocka_unit_test(a_device_turns_a_peer_off_that_does_not_come_back),
         cmocka_unit_test(a_device_that_fails_is_asked_again),
