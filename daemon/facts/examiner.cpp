@@ -235,7 +235,8 @@ void examiner::written(const std::string& path, const process& writer, owned_fd 
     }
     const std::string link = fmt::format("/proc/self/fd/{}", file.get());
     const file_evidence seen{.path = path, .is_visible = is_visible(link, path)};
-    if (!seen.is_visible && !is_on_listed_mount(link, writer.pid)) {
+    // is_visible() cannot judge a file that has just been renamed.
+    if ((!seen.is_visible || link_target(link) != path) && !is_on_listed_mount(link, writer.pid)) {
         return;
     }
     if (note(seen, writer, owners) && held_.size() < held_files_max) {
