@@ -219,7 +219,8 @@ def the_page_and_the_metrics_show_services_and_failovers(it, client):
 @scenario("tiebreaker")
 def the_primary_is_not_safe_without_the_link_between_the_others(it, _):
     it.gamma.run("ip", "route", "add", "blackhole", it.beta.replication_address)
-    says(it.alpha, "Not safe: on beta, the link to one of its peers is down")
+    says(it.alpha, "Not safe: if this node died now, the engine on beta would have no quorum. The vote of gamma")
+    says(it.alpha, "on beta: the link to one of its peers is down")
 
 
 @scenario("tiebreaker")
