@@ -28,6 +28,8 @@
 //       (between our own nodes also B in pH, pB in H)
 //   60   between our own nodes: pH derived from C       target, full
 //   80   between our own nodes: H derived from pC       source, full
+//  100   between our own nodes: H derived from pB, or   split brain, ambiguous
+//        pH from B
 //    -   otherwise                                      unrelated
 //
 // "In common" includes empty slots: two fresh devices with different data are a split brain, as
@@ -282,12 +284,16 @@ outcome common_history(const view& at) {
 }
 
 // Each start of a resync derives its identifier from the one before. A target whose disk was too
-// slow to store any of them comes back with one that has left the source's history since.
+// slow to store any of them, or was rolled back, has one that has left the source's history since.
+bool has_history_from(const identifiers& source, std::uint64_t origin) {
+    const auto distance = static_cast<std::int64_t>(source.history2 - origin);
+    return source.history1 == source.history2 + uuid_sync_offset && distance > 0 &&
+           static_cast<std::uint64_t>(distance) % uuid_sync_offset == 0;
+}
+
 outcome older_by_derivation(const view& at) {
     const auto descends = [](const identifiers& source, const identifiers& target) {
-        const auto distance = static_cast<std::int64_t>(source.history2 - target.current);
-        return source.history1 == source.history2 + uuid_sync_offset && target.bitmap == 0 &&
-               distance > 0 && static_cast<std::uint64_t>(distance) % uuid_sync_offset == 0;
+        return target.bitmap == 0 && has_history_from(source, target.current);
     };
     if (at.input.peer_is_lockstep && descends(at.peer, at.own)) {
         return comparison{-compare_full, 60};
@@ -298,12 +304,25 @@ outcome older_by_derivation(const view& at) {
     return std::nullopt;
 }
 
+// Such a target has been promoted since, as by a takeover.
+outcome diverged_by_derivation(const view& at) {
+    const auto has_left = [](const identifiers& source, const identifiers& target) {
+        return target.bitmap != 0 && has_history_from(source, target.bitmap);
+    };
+    if (at.input.peer_is_lockstep && (has_left(at.own, at.peer) || has_left(at.peer, at.own))) {
+        marker("diverged-after-interrupted-resyncs");
+        return comparison{compare_split_brain_full, 100};
+    }
+    return std::nullopt;
+}
+
 using rule = outcome (*)(const view&);
 
-constexpr std::array<rule, 15> rules = {
-    both_fresh,      own_fresh,    peer_fresh,     same_but_own_base, same_but_peer_base,
-    same_generation, peer_went_on, peer_sync_lost, own_older,         own_went_on,
-    own_sync_lost,   peer_older,   both_went_on,   common_history,    older_by_derivation,
+constexpr std::array<rule, 16> rules = {
+    both_fresh,         own_fresh,       peer_fresh,          same_but_own_base,
+    same_but_peer_base, same_generation, peer_went_on,        peer_sync_lost,
+    own_older,          own_went_on,     own_sync_lost,       peer_older,
+    both_went_on,       common_history,  older_by_derivation, diverged_by_derivation,
 };
 
 struct rule_line {
