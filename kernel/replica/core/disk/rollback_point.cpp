@@ -423,8 +423,8 @@ void rollback_point::settle() {
         const volume* const target = context_.find(entry.first);
         return target == nullptr || target->disk == nullptr; // the host has closed it, and keeps it
     });
-    // Another disk may be attached in its place before the point has begun.
-    if (!origins_.empty() && any_volume(context_, is_missing)) {
+    // That disk may lack the id of the point, or another one may be attached in its place.
+    if ((!origins_.empty() || step_ == step::storing_ids) && any_volume(context_, is_missing)) {
         marker("disk-lost-before-rollback-point");
         give_up(copy_state::disk_was_missing);
     }
