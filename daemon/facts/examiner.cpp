@@ -24,6 +24,8 @@ namespace {
 
 constexpr std::chrono::seconds look_interval{2};
 constexpr std::chrono::milliseconds soon{300};
+// Long enough for a rename, and for lockstepd to say that the service is being restarted.
+constexpr std::chrono::seconds held_for{2};
 // systemd calls a simple unit active before its server has bound a socket.
 constexpr std::chrono::seconds listens_within{5};
 constexpr std::size_t held_files_max = 64;
@@ -255,7 +257,8 @@ void examiner::follow_renames() {
             note({.path = *now, .is_visible = is_visible(link, *now)}, each.writer, each.owners);
         }
     }
-    std::erase_if(held_, [](const auto& each) { return clock::now() > each.second.since + soon; });
+    std::erase_if(held_,
+                  [](const auto& each) { return clock::now() > each.second.since + held_for; });
 }
 
 void examiner::review_files(const std::string& resource, service& its, storage_map& storages) {
@@ -277,7 +280,7 @@ void examiner::review_files(const std::string& resource, service& its, storage_m
                                 : has_ended(write);
     });
     for (auto& each : writes_.of(resource)) {
-        each.second.is_confirmed |= its.is.is_running;
+        each.second.is_confirmed |= its.is.is_running && !held_.contains(each.first);
     }
     its.data_paths_outside.clear();
     for (const std::string& path : its.lookup.data_paths()) {
