@@ -19,6 +19,7 @@ struct start_time {
     std::uint64_t ticks = 0; // since the boot
     pid_t pid = 0;
 
+    // NOLINTNEXTLINE(modernize-use-nullptr): the 0 is in code that the compiler generates
     auto operator<=>(const start_time&) const = default;
 };
 

@@ -245,7 +245,7 @@ result<std::string> fill_in(std::string_view text, const std::string& file, cons
             text.substr(0, std::min(text.find('\n'), text.size() - 1) + 1);
         const std::string_view code = line.substr(0, comment_in(line));
         const std::string_view comment = line.substr(code.size());
-        const auto filled = fill_in_command(code, fmt::format("{}:{}", file, number), known);
+        auto filled = fill_in_command(code, fmt::format("{}:{}", file, number), known);
         if (!filled) {
             return filled;
         }

@@ -22,6 +22,7 @@ struct ip_address {
     // Neither a multicast address, nor a loopback address, nor the unspecified one.
     bool is_unicast() const;
 
+    // NOLINTNEXTLINE(modernize-use-nullptr): the 0 is in code that the compiler generates
     auto operator<=>(const ip_address&) const = default;
 };
 
