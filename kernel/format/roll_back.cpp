@@ -24,6 +24,17 @@ void finish_roll_back(superblock_v09& block, checkpoint_block& point) {
         std::fill(std::shift_left(block.past.begin(), block.past.end(), dropped), block.past.end(),
                   0);
     }
+    if (!is_restored(block.uuids.current) && block.position == 0) {
+        // The source of a pair keeps only two earlier generations, and may have forgotten the
+        // restored one. See older_by_rollback() in kernel/state/handshake_compare.cpp.
+        const std::uint64_t link = (block.uuids.current ^ uuid) & ~std::uint64_t{1};
+        if (block.magic == magic_v09) {
+            std::shift_right(block.past.begin() + 1, block.past.end(), 1);
+            block.past[1] = link;
+        } else {
+            block.uuids.history[1] = link;
+        }
+    }
     block.uuids.current = uuid;
     block.uuids.bitmap = block.unbroken_sync = 0;
     block.position = block.position != 0 ? position_asynchronous : 0;

@@ -24,6 +24,10 @@
 //   71   H1 = pC, our last sync never reached the peer  source, bitmap; our start is undone
 //   80   H1 = pC or H2 = pC                             source, full
 //   90   B = pB, not 0                                  split brain
+//   60   between our own nodes: H2 = C xor one of the   target, full
+//        peer's identifiers
+//   80   the same with the two nodes exchanged          source, full
+//  100   the same with B in the place of C              split brain, ambiguous
 //  100   a history identifier of each in common         split brain, ambiguous
 //       (between our own nodes also B in pH, pB in H)
 //   60   between our own nodes: pH derived from C       target, full
@@ -268,6 +272,35 @@ outcome both_went_on(const view& at) {
     return std::nullopt;
 }
 
+// A rollback stores the restored generation xor the one that the disk had got from its source last.
+bool was_rolled_back(const identifiers& target, std::uint64_t to, const identifiers& source) {
+    const std::uint64_t last = target.history2 ^ to;
+    return to != 0 && target.history2 != 0 && last != 0 &&
+           (last == source.current || last == source.bitmap || last == source.history1 ||
+            last == source.history2);
+}
+
+outcome older_by_rollback(const view& at) {
+    if (at.input.peer_is_lockstep && at.own.bitmap == 0 &&
+        was_rolled_back(at.own, at.own.current, at.peer)) {
+        return comparison{-compare_full, 60};
+    }
+    if (at.input.peer_is_lockstep && at.peer.bitmap == 0 &&
+        was_rolled_back(at.peer, at.peer.current, at.own)) {
+        return comparison{compare_full, 80};
+    }
+    return std::nullopt;
+}
+
+outcome diverged_by_rollback(const view& at) {
+    if (at.input.peer_is_lockstep && (was_rolled_back(at.own, at.own.bitmap, at.peer) ||
+                                      was_rolled_back(at.peer, at.peer.bitmap, at.own))) {
+        marker("diverged-after-rollback");
+        return comparison{compare_split_brain_full, 100};
+    }
+    return std::nullopt;
+}
+
 outcome common_history(const view& at) {
     const bool common = at.own.history1 == at.peer.history1 ||
                         at.own.history1 == at.peer.history2 ||
@@ -310,7 +343,6 @@ outcome diverged_by_derivation(const view& at) {
         return target.bitmap != 0 && has_history_from(source, target.bitmap);
     };
     if (at.input.peer_is_lockstep && (has_left(at.own, at.peer) || has_left(at.peer, at.own))) {
-        marker("diverged-after-interrupted-resyncs");
         return comparison{compare_split_brain_full, 100};
     }
     return std::nullopt;
@@ -318,11 +350,13 @@ outcome diverged_by_derivation(const view& at) {
 
 using rule = outcome (*)(const view&);
 
-constexpr std::array<rule, 16> rules = {
-    both_fresh,         own_fresh,       peer_fresh,          same_but_own_base,
-    same_but_peer_base, same_generation, peer_went_on,        peer_sync_lost,
-    own_older,          own_went_on,     own_sync_lost,       peer_older,
-    both_went_on,       common_history,  older_by_derivation, diverged_by_derivation,
+constexpr std::array<rule, 18> rules = {
+    both_fresh,        own_fresh,           peer_fresh,
+    same_but_own_base, same_but_peer_base,  same_generation,
+    peer_went_on,      peer_sync_lost,      own_older,
+    own_went_on,       own_sync_lost,       peer_older,
+    both_went_on,      older_by_rollback,   diverged_by_rollback,
+    common_history,    older_by_derivation, diverged_by_derivation,
 };
 
 struct rule_line {

@@ -530,11 +530,30 @@ void a_target_is_known_by_the_identifiers_that_were_derived_from_its_own(void**)
     assert_int_equal(compare(input).result, compare_full);
     std::swap(input.self, input.peer);
     assert_int_equal(compare(input).result, -compare_full);
+    input.self.uuids = {0x80, base, {0x60, 0x70}}; // promoted since
+    assert_int_equal(compare(input).result, compare_split_brain_full);
+    input.self.uuids = {base, 0, {0x60, 0x70}};
     input.peer_is_lockstep = false;
     assert_int_equal(compare(input).result, compare_unrelated);
     // Round numbers that somebody has set by hand.
     input.peer_is_lockstep = true;
     input.peer.uuids.history = {start(0x2222), start(0x1111)};
+    assert_int_equal(compare(input).result, compare_unrelated);
+}
+
+void a_rolled_back_target_is_known_by_the_last_generation_that_it_had(void**) {
+    constexpr std::uint64_t restored = 0x1110;
+    constexpr std::uint64_t last = 0x2220;
+    handshake_input input = with_rule(70);
+    input.peer_is_lockstep = true;
+    input.self.uuids = {0x50, 0x60, {last, 0x70}};
+    input.peer.uuids = {restored, 0, {0x70, restored ^ last}};
+    assert_int_equal(compare(input).result, compare_full);
+    std::swap(input.self, input.peer);
+    assert_int_equal(compare(input).result, -compare_full);
+    input.self.uuids = {0x90, restored, {0x80, restored ^ last}}; // promoted since
+    assert_int_equal(compare(input).result, compare_split_brain_full);
+    input.self.uuids.bitmap = 0; // and its bitmap was cleared by hand
     assert_int_equal(compare(input).result, compare_unrelated);
 }
 
@@ -544,6 +563,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(each_rule_applies_to_its_class),
         cmocka_unit_test(the_lowest_bit_does_not_count),
+        cmocka_unit_test(a_rolled_back_target_is_known_by_the_last_generation_that_it_had),
         cmocka_unit_test(corrections_need_protocol_91),
         cmocka_unit_test(before_96_a_lost_sync_start_is_known_by_its_history),
         cmocka_unit_test(crashed_primaries_of_one_generation_are_told_apart),
