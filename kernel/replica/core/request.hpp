@@ -202,6 +202,9 @@ struct peer_request : list_hook<in_waiting>, list_hook<in_volume> {
 
     std::uint64_t sectors() const { return size / 512; }
     bool is_write() const { return what == kind::write; }
+    // Of a write: it arrived without a disk, or its disk is gone. The next disk must not get it,
+    // because the resync of that one may already have brought a later write of these blocks.
+    bool is_refused() const { return failed && size != 0; }
     void reset();
 };
 

@@ -28,6 +28,11 @@ bool is_inconsistent(const volume& each) {
             (each.state.disk == disk::negotiating && !each.disk->says_consistent()));
 }
 
+// Its state may still be UpToDate, because the sender's answer to the refusal is under way.
+bool lacks_refused_write(const volume& each) {
+    return !each.is_client && std::ranges::any_of(each.at, &peer_volume::has_write_gap);
+}
+
 bool has_id(const volume& each) {
     return is_attached(each) && each.disk->checkpoint_block.rollback_id != 0;
 }
@@ -222,7 +227,8 @@ void rollback_point::check_disks(bool is_writing) {
     };
     const bool is_broken = any_volume(context_, is_missing)
                                ? is_writing || any_volume(context_, gives_up_state)
-                               : any_volume(context_, is_inconsistent);
+                               : any_volume(context_, is_inconsistent) ||
+                                     (is_writing && any_volume(context_, lacks_refused_write));
     if (is_broken && is_distant_copy(context_)) {
         begin();
     }
@@ -351,7 +357,7 @@ bool rollback_point::has_recovered() {
         context_.peers, [](const peer* each) { return each->epochs.has_failed(); });
     marker("recovery-waits-for-lost-write", lacks_write);
     if (lacks_write || any_volume(context_, [](const volume& each) {
-            return is_missing(each) || is_inconsistent(each);
+            return is_missing(each) || is_inconsistent(each) || lacks_refused_write(each);
         })) {
         recovery_.reset();
         return false;
@@ -423,6 +429,15 @@ void rollback_point::settle() {
         const volume* const target = context_.find(entry.first);
         return target == nullptr || target->disk == nullptr; // the host has closed it, and keeps it
     });
+    each_attached(context_, [](volume& each, const auto&) {
+        for (peer_volume* source : each.at) {
+            source->has_write_gap &= each.state.disk != disk::inconsistent;
+        }
+    });
+    if (recovery_ && any_volume(context_, is_missing)) {
+        marker("disk-lost-during-recovery");
+        recovery_.reset(); // its unfinished writes have failed
+    }
     // That disk may lack the id of the point, or another one may be attached in its place.
     if ((!origins_.empty() || step_ == step::storing_ids) && any_volume(context_, is_missing)) {
         marker("disk-lost-before-rollback-point");

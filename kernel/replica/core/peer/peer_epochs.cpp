@@ -70,6 +70,17 @@ bool peer_epochs::hold_back(peer_request& write) {
     return true;
 }
 
+void peer_epochs::take_refused(intrusive_list<peer_request, in_waiting>& into) {
+    for (peer_epoch* each : epochs_) {
+        intrusive_list<peer_request, in_waiting> all;
+        all.append(each->waiting);
+        while (peer_request* write = all.pop_front()) {
+            waiting_ -= write->is_refused() ? 1 : 0;
+            (write->is_refused() ? into : each->waiting).push_back(*write);
+        }
+    }
+}
+
 bool peer_epochs::hold_write_over(const peer_request& read) const {
     return waiting_ > 0 && epochs_.any([&read](const peer_epoch& each) {
         return each.waiting.any([&read](const peer_request& write) {

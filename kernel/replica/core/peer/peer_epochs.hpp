@@ -63,6 +63,8 @@ public:
     bool add_refused();
     // True if an earlier epoch holds back the write that was added last: it begins by itself.
     bool hold_back(peer_request& write);
+    // Moves the waiting writes that were meant for a disk that is gone to `into`.
+    void take_refused(intrusive_list<peer_request, in_waiting>& into);
     bool hold_write_over(const peer_request& read) const;
     // The one that the write is in; null if that was for an earlier connection.
     static peer_epoch* epoch_of(const peer_request& write);

@@ -109,6 +109,8 @@ struct peer_volume {
 
     // --- under way ---
     peer_counters counters;
+    // This disk has refused a write of the present connection, and no resync has begun since.
+    bool has_write_gap = false;
     lag_meter lag{*this};
     // The peer's cache may hold writes that no open epoch covers: from an earlier connection, from
     // the time when our disk counted, or from its own time as Primary.

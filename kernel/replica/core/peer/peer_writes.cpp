@@ -94,7 +94,7 @@ void peer_writes::received(peer_request& write) {
     }
     if (!is_accepted) {
         done(write, EIO);
-    } else if (!peer_.epochs.hold_back(write)) {
+    } else if (write.is_refused() || !peer_.epochs.hold_back(write)) {
         admit(write);
     }
 }
@@ -138,10 +138,7 @@ void peer_writes::admit(peer_request& write) {
         done(write, EIO);
         return;
     }
-    // It has waited in its epoch since an earlier disk. The resync of this one may already have
-    // brought a later write of these blocks.
-    if (write.failed && write.size != 0) {
-        marker("write-meets-next-disk");
+    if (write.is_refused()) {
         done(write, EIO);
         return;
     }
@@ -331,6 +328,7 @@ void peer_writes::done(peer_request& write, int error) {
         }
     } else if (error != 0) {
         context_.plane->writes.peer_write_failed(target);
+        target.has_write_gap |= peer_.requests.current(write);
         peer_.requests.send_ack(write, command::neg_ack);
         if (peer_epoch* epoch = peer_epochs::epoch_of(write)) {
             ++epoch->refused;
@@ -420,6 +418,14 @@ void peer_writes::disk_given_up(volume& target) {
     while (peer_request* write = waiting.pop_front()) {
         write->target->peer.writes.done(*write, EIO);
     }
+    // The sender must have marked them before it compares the next disk.
+    for (peer* each : target.context.peers) {
+        each->epochs.take_refused(waiting);
+    }
+    marker("held-writes-refused-at-detach", !waiting.empty());
+    while (peer_request* write = waiting.pop_front()) {
+        write->target->peer.writes.done(*write, EIO);
+    }
     if (target.detach_forced) {
         give_up_disk(target);
     }
@@ -467,14 +473,15 @@ void peer_writes::link_lost() {
         drop_waiting(target->peer_waiting_log);
         drop_waiting(target->reads_waiting);
     }
-    peer_.each_volume([](peer_volume& each) {
+    bool has_lost_writes = peer_.epochs.has_failed();
+    peer_.each_volume([&has_lost_writes](peer_volume& each) {
+        has_lost_writes |= std::exchange(each.has_write_gap, false);
         each.counters.unacked = 0;
         each.sequence = 0;
         each.peer_sequence = 0;
     });
     // Writes that are with the disk end by themselves; nobody waits for them.
     intrusive_list<peer_request, in_waiting> held_back;
-    const bool has_lost_writes = peer_.epochs.has_failed();
     peer_.epochs.link_lost(held_back);
     drop_waiting(held_back);
     if (!held_back.empty()) {
