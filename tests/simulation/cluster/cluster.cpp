@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "simulation/world/trace_digest.hpp"
+
 namespace lockstep::simulation {
 
 namespace {
@@ -16,6 +18,9 @@ constexpr instant return_noticed_within = 500 * millisecond;
 cluster::cluster(world& of, std::uint64_t seed, const cluster_settings& settings)
     : engines(of), settings_(settings), daemons_(seed, settings.nodes) {
     found();
+    daemons_.on_bytes = [this](node_id from, const_byte_span bytes) {
+        trace({now(), from}, bytes);
+    };
     for (node_id id = 1; id <= settings_.nodes; ++id) {
         machines_[id] = {};
         processes_.push_back(

@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include "simulation/world/trace_digest.hpp"
+
 namespace lockstep::simulation {
 
 using promoter::chain_state;
@@ -30,6 +32,7 @@ void node_services::hold_starts(bool is_held) {
 }
 
 void node_services::start(arbiter::instant not_before) {
+    trace({events_.now(), 's', not_before});
     not_before_ = not_before;
     if (not_before == arbiter::never || (are_starts_held_ && !programs_.run)) {
         ++*asked_;
@@ -40,10 +43,12 @@ void node_services::start(arbiter::instant not_before) {
 }
 
 void node_services::stop() {
+    trace({events_.now(), 'x'});
     go(chain_state::stopping, chain_state::stopped, events_.now());
 }
 
 void node_services::sync() {
+    trace({events_.now(), 'f'});
     events_.at(events_.now() + millisecond, [this, asked = std::weak_ptr(asked_)] {
         if (!asked.expired()) {
             tell_.synced();

@@ -1,5 +1,6 @@
 // A digest of what the engines of one run have done: packets, disk requests, completions and log
-// lines, each with its time. Equal digests show that a restructuring has changed no behaviour.
+// lines; in a cluster also the daemons' messages, stores and service calls. Each has its time.
+// Equal digests show that a restructuring has changed no behaviour.
 #pragma once
 
 #include <cstdint>

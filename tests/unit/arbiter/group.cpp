@@ -228,6 +228,9 @@ void group::note_heads(const ledger_state& before) {
 void group::order(member& from) {
     // Members often say the same, one after the other: that is decoded once.
     std::vector<std::byte> bytes = encode(from.outbox.front());
+    if (on_bytes) {
+        on_bytes(from.id(), bytes);
+    }
     auto& [last_bytes, last] = last_decoded_.at(from.outbox.front().index());
     if (bytes != last_bytes) {
         auto read = decode_message(bytes);
@@ -327,6 +330,9 @@ void group::deliver_everything() {
 void group::finish_store(node_id node) {
     ledger_state& written = *at(node).storing;
     if (written != last_read_back_) {
+        if (on_bytes) {
+            on_bytes(node, encode(written));
+        }
         auto kept = decode_state(encode(written));
         if (!kept || *kept != written) {
             problem(at(node), "what is read from the disk is not what was written");

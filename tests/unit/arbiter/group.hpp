@@ -5,12 +5,14 @@
 
 #include <array>
 #include <deque>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <random>
 #include <vector>
 
 #include "daemon/arbiter/arbiter.hpp"
+#include "kernel/base/bytes.hpp"
 
 namespace lockstep::arbiter::test {
 
@@ -124,6 +126,9 @@ public:
     const std::string& fault() const { return fault_; }
     void forgive() { fault_.clear(); }
     std::size_t commits() const { return commits_; }
+
+    // It is called for each message that is sent, and for each state that is stored.
+    std::function<void(node_id, const_byte_span)> on_bytes;
 
 private:
     struct sent {
