@@ -66,18 +66,20 @@ set(LOCKSTEP_ROOMS
     kernel
     agent/config agent/status agent/daemon_client agent/drbdmeta agent/drbdsetup agent/drbdadm agent/drbdlinks agent/drbdmon
     agent/monitoring agent/scrub agent/divergence
-    daemon/settings daemon/xml
-    daemon/arbiter daemon/placement
-    daemon/loop daemon/process daemon/mounts
-    daemon/cib daemon/corosync daemon/engines daemon/fencing daemon/promoter daemon/facts
-    daemon/store daemon/control daemon/handlers daemon/fence_handlers daemon/scores daemon/forecast
-    daemon/resources daemon/lint daemon/apply daemon/address daemon/supervision daemon/probes
-    daemon/cman daemon/doctor daemon/setup daemon/recipe daemon/transfer daemon/takeover
-    daemon
+    daemon/base/loop daemon/base/process daemon/base/xml
+    daemon/arbiter daemon/config daemon/placement daemon/cluster/corosync daemon/cluster/store
+    daemon/services/mounts daemon/services/steps daemon/services/facts daemon/services/address
+    daemon/fencing daemon/handlers daemon/lint
+    daemon/pacemaker/cib daemon/pacemaker/fence_handlers daemon/pacemaker/scores daemon/pacemaker/forecast
+    daemon/resource daemon/supervision daemon/core
+    daemon/lockstepd/control daemon/lockstepd/engines daemon/lockstepd/health daemon/lockstepd
+    daemon/cli/lockstep daemon/cli/cman daemon/cli/doctor daemon/cli/setup daemon/cli/recipe daemon/cli/transfer
+    daemon/cli/disaster_recovery daemon/cli/lockstep_setup
     ocf conf doc/man)
 if(LOCKSTEP_CORE)
-  list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/divergence daemon/cib daemon/scores
-       daemon/forecast daemon/fence_handlers daemon/cman daemon/doctor daemon/setup daemon/recipe daemon/transfer daemon/takeover ocf doc/man)
+  list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/divergence ocf doc/man)
+  list(FILTER LOCKSTEP_ROOMS EXCLUDE REGEX "^daemon/(pacemaker|cli)/")
+  list(APPEND LOCKSTEP_ROOMS daemon/cli/lockstep)
 endif()
 foreach(room IN LISTS LOCKSTEP_ROOMS)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)

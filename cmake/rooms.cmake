@@ -62,6 +62,23 @@ function(lockstep_room path)
   target_link_libraries(${target} ${scope} ${ROOM_LIBRARIES})
 endfunction()
 
+# lockstep_program(name SOURCES main.cpp DEPENDS kernel/base LIBRARIES ...): the program of this directory.
+# No other target sees its headers.
+function(lockstep_program name)
+  cmake_parse_arguments(PROGRAM "" "" "SOURCES;DEPENDS;LIBRARIES" ${ARGN})
+  file(RELATIVE_PATH path ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
+  lockstep_room_include(${path} include)
+  add_executable(${name} ${PROGRAM_SOURCES})
+  target_include_directories(${name} PRIVATE ${include})
+  target_compile_definitions(${name} PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
+  foreach(dependency IN LISTS PROGRAM_DEPENDS)
+    lockstep_room_target(${dependency} needed)
+    target_link_libraries(${name} PRIVATE ${needed})
+  endforeach()
+  target_link_libraries(${name} PRIVATE fmt::fmt ${PROGRAM_LIBRARIES})
+  lockstep_room_options(${name})
+endfunction()
+
 # lockstep_test(name SOURCES a.cpp DEPENDS kernel/format LIBRARIES ... LABELS unit)
 # makes a CMocka program and registers it with ctest. AS_SHIPPED: it can't run with sanitizers (it
 # counts allocations, or locks memory), so builds with sanitizers do without it. LONG: most of its

@@ -20,10 +20,16 @@ MORE_TESTS = {
     "kernel/control/": ("unit/setup",),
     "agent/drbdsetup/": ("unit/setup",),
     "agent/config/": ("unit/drbdadm",),
-    "daemon/store/": ("released",),
+    "daemon/cluster/store/": ("released",),
     "daemon/arbiter/": ("released",),
-    "daemon/loop/": ("unit/engines",),
-    "daemon/xml/": ("unit/cib",),
+    "daemon/cli/": ("unit/doctor", "unit/manual"),
+    "daemon/config/": ("unit/apply", "unit/promoter", "unit/resources", "unit/settings"),
+    "daemon/core/": ("unit/resources", "simulation/cluster"),
+    "daemon/lockstepd/": ("unit/probes",),
+    "daemon/resource/": ("unit/resources", "simulation/cluster"),
+    "daemon/services/": ("unit/promoter",),
+    "daemon/base/loop/": ("unit/engines",),
+    "daemon/base/xml/": ("unit/cib",),
     "doc/": ("unit/manual",),
     "README.md": ("unit/manual",),
     "tests/fixtures/": ("released", "unit/format", "unit/wire"),
@@ -67,7 +73,7 @@ def test_directories(changed: list[str]) -> set[Path]:
         if path.startswith("tests/"):
             found |= set(Path(path).parents)
         else:
-            found |= {Path("tests/unit", name) for name in Path(path).parts[:2]}
+            found |= {Path("tests/unit", name) for name in Path(path).parts[:3]}
     return found
 
 

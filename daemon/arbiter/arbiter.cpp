@@ -48,7 +48,7 @@ struct arbiter::seat final : resource_ports {
     const std::string name;
     bool device;
     instant wakes = never;
-    std::optional<resource_arbiter> pair;
+    std::optional<pair_arbiter> pair;
     std::optional<mesh_arbiter> mesh;
     role_arbiter* resource = nullptr; // the one of these that there is
 };
@@ -86,7 +86,7 @@ role_arbiter* arbiter::find(const std::string& name) {
     return found != seats_.end() ? found->second->resource : nullptr;
 }
 
-resource_arbiter* arbiter::find_pair(const std::string& name) {
+pair_arbiter* arbiter::find_pair(const std::string& name) {
     look_at_clock();
     const auto found = seats_.find(name);
     return found != seats_.end() && found->second->pair ? &*found->second->pair : nullptr;
@@ -123,11 +123,11 @@ void arbiter::alone() {
 
 void arbiter::delivered(node_id from, const message& what) {
     if (const auto* asked = std::get_if<outdate_request>(&what)) {
-        if (resource_arbiter* const resource = find_pair(asked->resource)) {
+        if (pair_arbiter* const resource = find_pair(asked->resource)) {
             resource->told(from, *asked);
         }
     } else if (const auto* done = std::get_if<outdate_answer>(&what)) {
-        if (resource_arbiter* const resource = find_pair(done->resource)) {
+        if (pair_arbiter* const resource = find_pair(done->resource)) {
             resource->told(from, *done);
         }
     } else {
@@ -300,7 +300,7 @@ void arbiter::engine(const std::string& resource, const engine_facts& now) {
 
 void arbiter::fence_asked(const std::string& resource, std::uint64_t request, fence_cause cause,
                           fence_call call) {
-    if (resource_arbiter* const found = find_pair(resource)) {
+    if (pair_arbiter* const found = find_pair(resource)) {
         found->fence_asked(request, cause, call);
     } else if (seats_.contains(resource)) {
         ports_.answer(resource, request, fence_answer::void_now);
@@ -309,14 +309,14 @@ void arbiter::fence_asked(const std::string& resource, std::uint64_t request, fe
 }
 
 void arbiter::fence_given_up(const std::string& resource, std::uint64_t request) {
-    if (resource_arbiter* const found = find_pair(resource)) {
+    if (pair_arbiter* const found = find_pair(resource)) {
         found->fence_given_up(request);
     }
     take_up();
 }
 
 void arbiter::outdated(const std::string& resource, bool done) {
-    if (resource_arbiter* const found = find_pair(resource)) {
+    if (pair_arbiter* const found = find_pair(resource)) {
         found->outdated(done);
     }
     take_up();
@@ -330,14 +330,14 @@ void arbiter::promoted(const std::string& resource, bool done) {
 }
 
 void arbiter::peer_noted(const std::string& resource) {
-    if (resource_arbiter* const found = find_pair(resource)) {
+    if (pair_arbiter* const found = find_pair(resource)) {
         found->peer_noted();
     }
     take_up();
 }
 
 void arbiter::peer_checked(const std::string& resource, bool answered) {
-    if (resource_arbiter* const found = find_pair(resource)) {
+    if (pair_arbiter* const found = find_pair(resource)) {
         found->peer_checked(answered);
     }
     take_up();
@@ -371,7 +371,7 @@ void arbiter::link_dropped(const std::string& resource) {
 }
 
 void arbiter::connect_failed(const std::string& resource) {
-    if (resource_arbiter* const found = find_pair(resource)) {
+    if (pair_arbiter* const found = find_pair(resource)) {
         found->connect_failed();
     }
     take_up();

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "daemon/arbiter/ledger.hpp"
-#include "daemon/arbiter/resource_arbiter.hpp"
+#include "daemon/arbiter/pair_arbiter.hpp"
 
 namespace lockstep::arbiter {
 
@@ -96,7 +96,7 @@ private:
     std::string name_of(node_id node) const override { return ports_.name_of(node); }
 
     role_arbiter* find(const std::string& name);
-    resource_arbiter* find_pair(const std::string& name);
+    pair_arbiter* find_pair(const std::string& name);
     void look_at_clock();
     void take_up();
     void ask_to_fence(node_id node);

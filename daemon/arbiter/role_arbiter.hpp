@@ -1,4 +1,4 @@
-// Who sees to the role of this node in one resource: resource_arbiter for a pair, else
+// Who sees to the role of this node in one resource: pair_arbiter for a pair, else
 // mesh_arbiter.
 #pragma once
 

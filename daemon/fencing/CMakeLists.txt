@@ -3,7 +3,7 @@ pkg_check_modules(LIBQB REQUIRED IMPORTED_TARGET libqb)
 lockstep_room(daemon/fencing
   SOURCES agent.cpp agent_run.cpp cluster_conf.cpp course.cpp device_watch.cpp fencer.cpp
           node_fencing.cpp pacemaker.cpp plan.cpp settings.cpp unfencing.cpp
-  DEPENDS kernel/base agent/config daemon/arbiter daemon/loop daemon/process daemon/settings daemon/xml
+  DEPENDS kernel/base agent/config daemon/arbiter daemon/base/loop daemon/base/process daemon/config daemon/base/xml
   LIBRARIES PkgConfig::LIBQB tl::expected
   PRIVATE fmt::fmt)
 

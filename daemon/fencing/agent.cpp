@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "agent/config/nearest.hpp"
-#include "daemon/xml/xml.hpp"
+#include "daemon/base/xml/xml.hpp"
 
 namespace lockstep::fencing {
 

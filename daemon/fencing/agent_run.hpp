@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "daemon/process/child_process.hpp"
+#include "daemon/base/process/child_process.hpp"
 
 namespace lockstep::fencing {
 

@@ -7,7 +7,7 @@
 
 #include <fmt/format.h>
 
-#include "daemon/xml/xml.hpp"
+#include "daemon/base/xml/xml.hpp"
 #include "kernel/base/text_file.hpp"
 
 namespace lockstep::fencing {

@@ -12,9 +12,9 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/base/process/child_process.hpp"
 #include "daemon/fencing/agent_run.hpp"
 #include "daemon/fencing/plan.hpp"
-#include "daemon/process/child_process.hpp"
 
 namespace lockstep::fencing {
 

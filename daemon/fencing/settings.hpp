@@ -4,8 +4,8 @@
 #include <string>
 #include <vector>
 
+#include "daemon/config/document.hpp"
 #include "daemon/fencing/plan.hpp"
-#include "daemon/settings/document.hpp"
 #include "kernel/base/error.hpp"
 
 namespace lockstep::fencing {

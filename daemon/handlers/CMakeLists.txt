@@ -3,7 +3,7 @@ find_package(CLI11 REQUIRED)
 lockstep_room(daemon/handlers
   SOURCES carry_out.cpp handler_table.cpp notice.cpp occasion.cpp plan.cpp reset.cpp rules.cpp
           this_node.cpp
-  DEPENDS kernel/base agent/daemon_client daemon/process daemon/settings
+  DEPENDS kernel/base agent/daemon_client daemon/base/process daemon/config
   LIBRARIES tl::expected
   PRIVATE fmt::fmt)
 

@@ -7,8 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "daemon/process/shell.hpp"
-#include "daemon/settings/secrets.hpp"
+#include "daemon/base/process/shell.hpp"
+#include "daemon/config/secrets.hpp"
 
 namespace lockstep::handlers {
 

@@ -4,10 +4,10 @@
 #include <chrono>
 #include <string>
 
+#include "daemon/base/process/child_process.hpp"
 #include "daemon/handlers/notice.hpp"
 #include "daemon/handlers/plan.hpp"
 #include "daemon/handlers/reset.hpp"
-#include "daemon/process/child_process.hpp"
 
 namespace lockstep::handlers {
 

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "daemon/process/shell.hpp"
+#include "daemon/base/process/shell.hpp"
 
 namespace lockstep::handlers {
 

@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "daemon/base/process/child_process.hpp"
 #include "daemon/handlers/occasion.hpp"
 #include "daemon/handlers/rules.hpp"
-#include "daemon/process/child_process.hpp"
 
 namespace lockstep::handlers {
 

@@ -22,8 +22,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/base/process/run_to_end.hpp"
 #include "daemon/handlers/occasion.hpp"
-#include "daemon/process/run_to_end.hpp"
 
 namespace {
 

@@ -24,8 +24,8 @@
 #include <string_view>
 #include <vector>
 
+#include "daemon/config/document.hpp"
 #include "daemon/handlers/handler_table.hpp"
-#include "daemon/settings/document.hpp"
 
 namespace lockstep::handlers {
 

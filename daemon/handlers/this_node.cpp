@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "agent/daemon_client/client.hpp"
-#include "daemon/process/run_to_end.hpp"
+#include "daemon/base/process/run_to_end.hpp"
 
 namespace lockstep::handlers {
 

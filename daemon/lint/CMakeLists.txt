@@ -1,5 +1,5 @@
 lockstep_room(daemon/lint
   SOURCES agents.cpp mistakes.cpp
-  DEPENDS kernel/base agent/config daemon/fencing daemon/process daemon/promoter daemon/resources daemon/settings
+  DEPENDS kernel/base agent/config daemon/fencing daemon/base/process daemon/services/steps daemon/config
   LIBRARIES tl::expected
   PRIVATE fmt::fmt)

@@ -1,8 +1,8 @@
 #include "daemon/lint/agents.hpp"
 
+#include "daemon/base/process/run_to_end.hpp"
 #include "daemon/fencing/agent.hpp"
-#include "daemon/process/run_to_end.hpp"
-#include "daemon/promoter/step_program.hpp"
+#include "daemon/services/steps/step_program.hpp"
 
 namespace lockstep::lint {
 
@@ -36,10 +36,10 @@ std::set<std::string> resource_agents_in(const std::vector<settings::statement>&
 daemon::program meta_data_program(const std::string& resource_agent) {
     const std::size_t colon = resource_agent.find(':');
     const std::string type = resource_agent.substr(colon + 1);
-    promoter::service_step step;
-    step.what = promoter::agent_step{resource_agent.substr(0, colon), type, type, {}};
+    services::service_step step;
+    step.what = services::agent_step{resource_agent.substr(0, colon), type, type, {}};
     step.monitor_limit = meta_data_limit;
-    daemon::program made = promoter::program_for(step, promoter::verb::look, true);
+    daemon::program made = services::program_for(step, services::verb::look, true);
     made.words.back() = "meta-data";
     return made;
 }

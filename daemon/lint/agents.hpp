@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
+#include "daemon/base/process/child_process.hpp"
 #include "daemon/lint/mistakes.hpp"
-#include "daemon/process/child_process.hpp"
 
 namespace lockstep::lint {
 

@@ -8,9 +8,9 @@
 
 #include "agent/config/escape.hpp"
 #include "agent/config/nearest.hpp"
-#include "daemon/process/printable.hpp"
-#include "daemon/resources/resource_policy.hpp"
-#include "daemon/settings/secrets.hpp"
+#include "daemon/base/process/printable.hpp"
+#include "daemon/config/resource_policy.hpp"
+#include "daemon/config/secrets.hpp"
 #include "kernel/base/text_file.hpp"
 
 namespace lockstep::lint {
@@ -108,12 +108,12 @@ public:
     }
 
     void check_services(const statement& services, const std::string& scope) {
-        std::vector<std::string_view> keywords(promoter::service_keywords().begin(),
-                                               promoter::service_keywords().end());
+        std::vector<std::string_view> keywords(services::service_keywords().begin(),
+                                               services::service_keywords().end());
         keywords.emplace_back("after-settling");
         for (const statement& each : services.block) {
             check_spelling(each, scope, keywords);
-            if (is_among(each.name(), promoter::step_options())) {
+            if (is_among(each.name(), services::step_options())) {
                 check_single(each, scope);
                 continue;
             }
@@ -125,10 +125,10 @@ public:
                      each.where, "remove that character"});
             }
             for (const statement& option : each.block) {
-                check_spelling(option, step, promoter::step_options());
+                check_spelling(option, step, services::step_options());
                 check_single(option, step);
                 if (each.name() == "ocf" && each.words.size() > 1 && !is_for_any_agent(option)) {
-                    check_parameter(option, step, each.words[1], promoter::step_options());
+                    check_parameter(option, step, each.words[1], services::step_options());
                 }
             }
         }
@@ -231,7 +231,7 @@ private:
 
     // Pacemaker's meta attributes, and the tracing of the agents' shell library.
     static bool is_for_any_agent(const statement& option) {
-        return is_among(option.name(), promoter::step_options()) ||
+        return is_among(option.name(), services::step_options()) ||
                option.name().starts_with("CRM_meta_") ||
                is_named(option, {"trace_ra", "trace_file", "trace_dir", "OCF_CHECK_LEVEL"});
     }

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "daemon/settings/document.hpp"
+#include "daemon/config/document.hpp"
 
 namespace lockstep::lint {
 

@@ -115,7 +115,7 @@ std::uint32_t digest_of(const daemon::resource_terms& terms) {
     std::string text = fmt::format("{} {} {} {} {}", terms.arbitration.mesh.size(), terms.protects,
                                    static_cast<int>(terms.policy.by), terms.policy.move_back,
                                    fmt::join(terms.policy.prefer, " "));
-    for (const promoter::service_step& each : terms.policy.services) {
+    for (const services::service_step& each : terms.policy.services) {
         text += "\n" + each.name;
     }
     // Without these settings the digest stays that of earlier releases.

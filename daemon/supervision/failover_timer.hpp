@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "daemon/resources/local_resource.hpp"
+#include "daemon/resource/local_resource.hpp"
 #include "daemon/supervision/messages.hpp"
 
 namespace lockstep::supervision {

@@ -16,7 +16,7 @@
 #include "agent/status/pacemaker_forecast.hpp"
 #include "agent/status/quorum_outlook.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
-#include "daemon/resources/service_doubt.hpp"
+#include "daemon/resource/service_doubt.hpp"
 #include "kernel/base/error.hpp"
 
 namespace lockstep::supervision {

@@ -1,6 +1,6 @@
 # What the room of corosync tells, on three nodes that run it.
 add_executable(corosync_probe corosync_probe.cpp)
-target_link_libraries(corosync_probe PRIVATE daemon_corosync daemon_arbiter kernel_base fmt::fmt
+target_link_libraries(corosync_probe PRIVATE daemon_cluster_corosync daemon_arbiter kernel_base fmt::fmt
                       nlohmann_json::nlohmann_json)
 
 lockstep_scenarios(process_group 120 process_group_scenarios.py $<TARGET_FILE:corosync_probe>)

@@ -1,5 +1,5 @@
-// Tells what the room daemon/corosync tells, a line for each event, for the scenarios on real
-// corosyncs:
+// Tells what the room daemon/cluster/corosync tells, a line for each event, for the scenarios on
+// real corosyncs:
 //
 //   corosync_probe settings    what corosync.conf says, as a line of JSON
 //   corosync_probe             "pid N", then "configured 1,2", "alone", "delivered NODE TEXT",
@@ -19,9 +19,9 @@
 #include <nlohmann/json.hpp>
 #include <unistd.h>
 
-#include "daemon/corosync/cluster_settings.hpp"
-#include "daemon/corosync/membership.hpp"
-#include "daemon/corosync/process_group.hpp"
+#include "daemon/cluster/corosync/membership.hpp"
+#include "daemon/cluster/corosync/process_group.hpp"
+#include "daemon/cluster/corosync/settings_reader.hpp"
 
 namespace lockstep::corosync {
 namespace {

@@ -1,4 +1,4 @@
-"""What a daemon is told of the others, by the room daemon/corosync, on three nodes that run corosync.
+"""What a daemon is told of the others, by the room daemon/cluster/corosync, on three nodes that run corosync.
 
     process_group_scenarios.py STAGE PROBE     prints TAP
 """

@@ -19,7 +19,7 @@ lockstep_scenarios(daemon 300 daemon_scenarios.py $<TARGET_FILE:lockstepd-later>
 # Engines and a loop of the daemon's, without a stage.
 if(NOT LOCKSTEP_SANITIZE)
   add_executable(engines_probe engines_probe.cpp)
-  target_link_libraries(engines_probe PRIVATE daemon_engines)
+  target_link_libraries(engines_probe PRIVATE daemon_lockstepd_engines)
   add_test(NAME daemon_engines
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/daemon_engines_scenarios.py
                    $<TARGET_FILE:lockstep-engine> $<TARGET_FILE:drbdsetup>

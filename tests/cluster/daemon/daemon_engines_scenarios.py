@@ -1,5 +1,5 @@
 """What the daemon is told of its node's engines, and does with them: two real engines on plain
-files, and beside each a program that prints what daemon/engines tells it.
+files, and beside each a program that prints what daemon/lockstepd/engines tells it.
 
     daemon_engines_scenarios.py ENGINE DRBDSETUP DRBDMETA DRBDADM PROBE     prints TAP
 """

@@ -1,4 +1,5 @@
-// What daemon/engines tells its user, a line for each call, and commands from standard input:
+// What daemon/lockstepd/engines tells its user, a line for each call, and commands from standard
+// input:
 //
 //     engines_probe DRBDSETUP DRBDADM LIMIT_MS
 //
@@ -17,8 +18,8 @@
 
 #include <fmt/format.h>
 
-#include "daemon/engines/engine_commands.hpp"
-#include "daemon/engines/event_stream.hpp"
+#include "daemon/lockstepd/engines/engine_commands.hpp"
+#include "daemon/lockstepd/engines/event_stream.hpp"
 
 using namespace lockstep;
 using namespace lockstep::engines;

@@ -21,8 +21,8 @@
 #include <fmt/ranges.h>
 #include <unistd.h>
 
-#include "daemon/corosync/cluster_settings.hpp"
-#include "daemon/corosync/membership.hpp"
+#include "daemon/cluster/corosync/membership.hpp"
+#include "daemon/cluster/corosync/settings_reader.hpp"
 #include "daemon/fencing/fencer.hpp"
 #include "daemon/fencing/settings.hpp"
 

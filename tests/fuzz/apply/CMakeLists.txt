@@ -1,1 +1,1 @@
-lockstep_fuzz(apply_version_fuzz SOURCES version_fuzz.cpp DEPENDS daemon/apply)
+lockstep_fuzz(apply_version_fuzz SOURCES version_fuzz.cpp DEPENDS daemon/config)

@@ -3,7 +3,7 @@
 #include <cstdlib>
 #include <span>
 
-#include "daemon/apply/version.hpp"
+#include "daemon/config/version.hpp"
 #include "kernel/base/bytes.hpp"
 #include "kernel/base/crc32c.hpp"
 

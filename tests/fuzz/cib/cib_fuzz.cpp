@@ -4,10 +4,10 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "daemon/cib/peer_constraint.hpp"
-#include "daemon/fence_handlers/disks.hpp"
-#include "daemon/fence_handlers/wishes.hpp"
-#include "daemon/scores/attributes.hpp"
+#include "daemon/pacemaker/cib/peer_constraint.hpp"
+#include "daemon/pacemaker/fence_handlers/disks.hpp"
+#include "daemon/pacemaker/fence_handlers/wishes.hpp"
+#include "daemon/pacemaker/scores/attributes.hpp"
 
 using namespace lockstep;
 

@@ -1,1 +1,1 @@
-lockstep_fuzz(setup_fuzz SOURCES setup_fuzz.cpp DEPENDS daemon/doctor daemon/cman)
+lockstep_fuzz(setup_fuzz SOURCES setup_fuzz.cpp DEPENDS daemon/cli/doctor daemon/cli/cman)

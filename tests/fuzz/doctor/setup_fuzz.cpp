@@ -4,8 +4,8 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "daemon/cman/conversion.hpp"
-#include "daemon/doctor/checks.hpp"
+#include "daemon/cli/cman/conversion.hpp"
+#include "daemon/cli/doctor/checks.hpp"
 
 using namespace lockstep;
 

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "daemon/engines/resource_view.hpp"
+#include "daemon/lockstepd/engines/resource_view.hpp"
 
 using namespace lockstep;
 using namespace lockstep::engines;

@@ -3,8 +3,8 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "daemon/facts/service_files.hpp"
-#include "daemon/facts/unit_family.hpp"
+#include "daemon/services/facts/service_files.hpp"
+#include "daemon/services/facts/unit_family.hpp"
 
 using namespace lockstep;
 

@@ -1,2 +1,2 @@
-lockstep_fuzz(collective_unit_fuzz SOURCES collective_unit_fuzz.cpp DEPENDS daemon/promoter)
-lockstep_fuzz(service_settings_fuzz SOURCES service_settings_fuzz.cpp DEPENDS daemon/promoter)
+lockstep_fuzz(collective_unit_fuzz SOURCES collective_unit_fuzz.cpp DEPENDS daemon/services/steps)
+lockstep_fuzz(service_settings_fuzz SOURCES service_settings_fuzz.cpp DEPENDS daemon/services/steps)

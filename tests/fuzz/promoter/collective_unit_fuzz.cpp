@@ -3,9 +3,9 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "daemon/promoter/collective_unit.hpp"
+#include "daemon/services/steps/collective_unit.hpp"
 
-using namespace lockstep::promoter;
+using namespace lockstep::services;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const collective_unit its = parse_collective_unit({reinterpret_cast<const char*>(data), size});

@@ -3,7 +3,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "daemon/promoter/service_settings.hpp"
+#include "daemon/config/service_settings.hpp"
 
 using namespace lockstep;
 
@@ -13,18 +13,18 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         return 0;
     }
     const settings::statement services{{"services"}, "f:1", true, *std::move(document)};
-    if (const auto declared = promoter::parse_declarations(services);
+    if (const auto declared = services::parse_declarations(services);
         !declared && declared.error().where.empty()) {
         std::abort();
     }
-    const auto steps = promoter::parse_services(services, "r0");
+    const auto steps = services::parse_services(services, "r0");
     if (!steps) {
         if (steps.error().where.empty()) {
             std::abort();
         }
         return 0;
     }
-    for (const promoter::service_step& each : *steps) {
+    for (const services::service_step& each : *steps) {
         if (each.name.empty() || each.start_limit.count() <= 0 || each.stop_limit.count() <= 0) {
             std::abort();
         }

@@ -1,1 +1,1 @@
-lockstep_fuzz(recipe_fuzz SOURCES recipe_fuzz.cpp DEPENDS daemon/recipe)
+lockstep_fuzz(recipe_fuzz SOURCES recipe_fuzz.cpp DEPENDS daemon/cli/recipe)

@@ -1,1 +1,1 @@
-lockstep_fuzz(settings_document_fuzz SOURCES settings_document_fuzz.cpp DEPENDS daemon/settings)
+lockstep_fuzz(settings_document_fuzz SOURCES settings_document_fuzz.cpp DEPENDS daemon/config)

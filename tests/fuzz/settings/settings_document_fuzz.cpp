@@ -5,8 +5,8 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "daemon/settings/document.hpp"
-#include "daemon/settings/secrets.hpp"
+#include "daemon/config/document.hpp"
+#include "daemon/config/secrets.hpp"
 #include "kernel/base/text_file.hpp"
 
 using namespace lockstep::settings;

@@ -2,7 +2,7 @@
 #include <cstdint>
 #include <cstdlib>
 
-#include "daemon/store/kept_file.hpp"
+#include "daemon/cluster/store/kept_file.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const lockstep::const_byte_span file(reinterpret_cast<const std::byte*>(data), size);

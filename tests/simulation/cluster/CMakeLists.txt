@@ -4,9 +4,9 @@ add_library(simulation_cluster STATIC cluster.cpp cluster_absence.cpp cluster_fa
             cluster_setup.cpp mesh_cluster_history.cpp partial_failures.cpp simulated_probes.cpp
             witness.cpp)
 target_link_libraries(simulation_cluster PUBLIC simulation_world arbiter_group agent_drbdsetup daemon_arbiter
-                      agent_daemon_client daemon_engines agent_status daemon_resources daemon_supervision kernel_control
+                      agent_daemon_client daemon_lockstepd_engines agent_status daemon_resource daemon_supervision kernel_control
                       kernel_control_binding)
 lockstep_room_options(simulation_cluster)
 
-lockstep_test(simulation_relations LONG SOURCES relations_test.cpp related_cluster.cpp DEPENDS daemon/resources
+lockstep_test(simulation_relations LONG SOURCES relations_test.cpp related_cluster.cpp DEPENDS daemon/resource
               LIBRARIES arbiter_group fmt::fmt LABELS simulation)

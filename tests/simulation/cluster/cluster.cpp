@@ -73,7 +73,7 @@ bool cluster::is_primary(node_id id) const {
     return engine_up(id) && engines.nodes[id - 1]->state().role == state::role::primary;
 }
 
-arbiter::resource_arbiter::reason cluster::waits_for(node_id id) {
+arbiter::pair_arbiter::reason cluster::waits_for(node_id id) {
     return daemons_.at(id).mind->resource(daemon_process::resource)->waits_for();
 }
 

@@ -76,7 +76,7 @@ public:
     daemon_process& at(node_id id) { return *processes_.at(id - 1); }
     // The newest committed record that anybody knows of.
     const arbiter::resource_record& record() const { return record_; }
-    arbiter::resource_arbiter::reason waits_for(node_id id);
+    arbiter::pair_arbiter::reason waits_for(node_id id);
 
     std::function<void(node_id)> on_waking;
     // Called before a node with a disk loses power, and when one becomes Primary.

@@ -100,8 +100,8 @@ daemon::resource_terms daemon_process::terms() const {
         its.policy.prefer = {name_of(settings_.preferred)};
     }
     if (settings_.has_services) {
-        promoter::service_step& clients = its.policy.services.emplace_back();
-        clients.what = promoter::unit_step{"clients"};
+        services::service_step& clients = its.policy.services.emplace_back();
+        clients.what = services::unit_step{"clients"};
         clients.name = "clients";
     }
     its.protects = true;
@@ -204,9 +204,9 @@ void daemon_process::run(const std::string& /*resource*/, engines::command what,
     });
 }
 
-std::unique_ptr<daemon::services>
+std::unique_ptr<daemon::service_set>
 daemon_process::make_services(const std::string& /*resource*/,
-                              const std::vector<promoter::service_step>& /*steps*/) {
+                              const std::vector<services::service_step>& /*steps*/) {
     const auto tell = [this](void (daemon::local_resource::*what)()) {
         return [this, what] { at_daemon([this, what] { (resources_->find(resource)->*what)(); }); };
     };

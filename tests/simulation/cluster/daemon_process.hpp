@@ -1,4 +1,4 @@
-// lockstepd on one node: the code that ships (daemon/arbiter, daemon/resources), with a loop, a
+// lockstepd on one node: the code that ships (daemon/arbiter, daemon/resource), with a loop, a
 // clock and programs in virtual time. All of it takes time, and may fail. Nodes without an engine
 // keep the record and have no resources.
 #pragma once
@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "daemon/resources/local_resources.hpp"
+#include "daemon/resource/local_resources.hpp"
 #include "simulation/cluster/engine_events.hpp"
 #include "simulation/cluster/node_programs.hpp"
 #include "simulation/cluster/node_services.hpp"
@@ -81,9 +81,9 @@ private:
     // node_ports
     void run(const std::string& resource, engines::command what,
              engines::engine_commands::on_end ended) override;
-    std::unique_ptr<daemon::services>
+    std::unique_ptr<daemon::service_set>
     make_services(const std::string& resource,
-                  const std::vector<promoter::service_step>& steps) override;
+                  const std::vector<services::service_step>& steps) override;
     void wake_resources_at(arbiter::instant when) override;
     arbiter::instant now() const override { return world_.events.now(); }
     void changed() override;

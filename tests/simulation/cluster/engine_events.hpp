@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "agent/drbdsetup/event_text.hpp"
-#include "daemon/engines/resource_view.hpp"
+#include "daemon/lockstepd/engines/resource_view.hpp"
 #include "kernel/control/event_stream.hpp"
 #include "simulation/world/world.hpp"
 

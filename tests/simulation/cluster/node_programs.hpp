@@ -11,7 +11,7 @@
 
 #include "agent/daemon_client/request.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
-#include "daemon/engines/engine_commands.hpp"
+#include "daemon/lockstepd/engines/engine_commands.hpp"
 #include "simulation/world/world.hpp"
 
 namespace lockstep::simulation {

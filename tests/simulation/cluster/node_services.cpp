@@ -8,13 +8,13 @@
 
 namespace lockstep::simulation {
 
-using promoter::chain_state;
+using services::chain_state;
 
 node_services::node_services(event_queue& events, random_source& random, service_programs& programs,
                              calls tell)
     : events_(events), random_(random), programs_(programs), tell_(std::move(tell)) {}
 
-void node_services::give_up(promoter::verb during) {
+void node_services::give_up(services::verb during) {
     programs_.run = false;
     state_ = chain_state::stopped;
     tell_.failed({"clients", during, "broken"});
@@ -65,11 +65,11 @@ void node_services::go(chain_state through, chain_state to, instant from) {
             return;
         }
         if (to == chain_state::running && programs_.are_broken) {
-            return give_up(promoter::verb::start);
+            return give_up(services::verb::start);
         }
         programs_.on_death = [this, number, asked] {
             if (*asked == number && programs_.run) {
-                give_up(promoter::verb::look);
+                give_up(services::verb::look);
             }
         };
         programs_.run = to == chain_state::running;
@@ -78,12 +78,12 @@ void node_services::go(chain_state through, chain_state to, instant from) {
     });
 }
 
-promoter::chain_facts node_services::facts() const {
-    promoter::chain_facts all;
+services::chain_facts node_services::facts() const {
+    services::chain_facts all;
     all.state = state_;
-    promoter::step_facts& clients = all.steps.emplace_back();
+    services::step_facts& clients = all.steps.emplace_back();
     clients.name = "clients";
-    clients.state = programs_.run ? promoter::step_state::running : promoter::step_state::stopped;
+    clients.state = programs_.run ? services::step_state::running : services::step_state::stopped;
     return all;
 }
 

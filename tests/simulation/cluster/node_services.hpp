@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <functional>
 
-#include "daemon/resources/node_ports.hpp"
+#include "daemon/resource/node_ports.hpp"
 #include "simulation/world/pair_world.hpp"
 
 namespace lockstep::simulation {
@@ -17,13 +17,13 @@ struct service_programs {
     std::function<void()> on_death;
 };
 
-class node_services final : public daemon::services {
+class node_services final : public daemon::service_set {
 public:
     // What the resource is told; when its daemon runs.
     struct calls {
         std::function<void()> running;
         std::function<void()> stopped;
-        std::function<void(const promoter::chain_failure&)> failed;
+        std::function<void(const services::chain_failure&)> failed;
         std::function<void()> synced;
     };
 
@@ -40,17 +40,17 @@ public:
     // These worlds have one resource, and nobody restarts it. relations_test.cpp covers that.
     void restart(std::size_t /*step*/) override { start(0); }
     void sync() override;
-    promoter::chain_facts facts() const override;
+    services::chain_facts facts() const override;
 
 private:
-    void give_up(promoter::verb during);
-    void go(promoter::chain_state through, promoter::chain_state to, instant from);
+    void give_up(services::verb during);
+    void go(services::chain_state through, services::chain_state to, instant from);
 
     event_queue& events_;
     random_source& random_;
     service_programs& programs_;
     const calls tell_;
-    promoter::chain_state state_ = promoter::chain_state::unknown;
+    services::chain_state state_ = services::chain_state::unknown;
     bool are_starts_held_ = false;
     arbiter::instant not_before_ = 0; // of the last start()
     const std::shared_ptr<std::uint64_t> asked_ = std::make_shared<std::uint64_t>(0); // how often

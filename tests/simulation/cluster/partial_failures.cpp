@@ -246,7 +246,7 @@ private:
         return engine != nullptr && engine->alive() &&
                engine->state().role == state::role::primary &&
                (resource == nullptr ||
-                resource->services().steps.front().state == promoter::step_state::running);
+                resource->services().steps.front().state == services::step_state::running);
     }
 
     void pass(instant time) {

@@ -5,11 +5,11 @@
 
 #include <fmt/format.h>
 
-#include "daemon/resources/what_if.hpp"
+#include "daemon/resource/what_if.hpp"
 
 namespace lockstep::simulation {
 
-using promoter::chain_state;
+using services::chain_state;
 
 static std::string name_of_node(arbiter::node_id node) {
     return fmt::format("n{}", node);
@@ -94,8 +94,8 @@ private:
             ended({is_refused ? 11 : 0, false, "refused"});
         });
     }
-    std::unique_ptr<daemon::services>
-    make_services(const std::string& resource, const std::vector<promoter::service_step>&) override;
+    std::unique_ptr<daemon::service_set>
+    make_services(const std::string& resource, const std::vector<services::service_step>&) override;
     void wake_resources_at(instant when) override {
         if (when < wakes_) {
             wakes_ = when;
@@ -130,14 +130,14 @@ private:
 };
 
 // As a real chain, it acts only from the loop, and first looks at what runs.
-class related_cluster::service final : public daemon::services {
+class related_cluster::service final : public daemon::service_set {
 public:
     service(related_cluster& in, node_id node, std::string resource)
         : cluster_(in), host_(*in.machines_[node - 1]), node_(node),
           resource_(std::move(resource)) {
         own().on_failure = [this] {
             if (state_ == chain_state::running) {
-                fail(promoter::verb::look);
+                fail(services::verb::look);
             }
         };
     }
@@ -168,8 +168,8 @@ public:
     void sync() override {
         cluster_.require(false, resource_ + " is about to be demoted by force");
     }
-    promoter::chain_facts facts() const override {
-        promoter::chain_facts all;
+    services::chain_facts facts() const override {
+        services::chain_facts all;
         all.state = state_;
         all.steps.resize(1);
         return all;
@@ -188,9 +188,9 @@ private:
     instant duration() {
         return cluster_.random.below(cluster_.random.percent(90) ? 100 * millisecond : 4 * second);
     }
-    void fail(promoter::verb during) {
+    void fail(services::verb during) {
         state_ = chain_state::failed;
-        own().is_running &= during == promoter::verb::stop;
+        own().is_running &= during == services::verb::stop;
         next(0, [this, during] { owner().services_failed({"service", during, "it is broken"}); });
     }
 
@@ -206,7 +206,7 @@ private:
         }
         next(own().is_running ? 0 : duration(), [this] {
             if (own().is_broken) {
-                return fail(promoter::verb::start);
+                return fail(services::verb::start);
             }
             own().is_running = true;
             state_ = chain_state::running;
@@ -220,7 +220,7 @@ private:
         }
         next(own().is_started ? duration() : 0, [this] {
             if (own().is_started && own().cannot_stop) {
-                return fail(promoter::verb::stop);
+                return fail(services::verb::stop);
             }
             own().is_started = false;
             state_ = chain_state::stopped;
@@ -238,9 +238,9 @@ private:
     std::uint64_t turn_ = 0;
 };
 
-std::unique_ptr<daemon::services>
+std::unique_ptr<daemon::service_set>
 related_cluster::machine::make_services(const std::string& resource,
-                                        const std::vector<promoter::service_step>&) {
+                                        const std::vector<services::service_step>&) {
     return std::make_unique<service>(cluster_, id_, resource);
 }
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/resources/local_resources.hpp"
+#include "daemon/resource/local_resources.hpp"
 #include "simulation/world/random.hpp"
 #include "unit/arbiter/group.hpp"
 

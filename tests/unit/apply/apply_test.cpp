@@ -3,7 +3,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "daemon/apply/installation.hpp"
+#include "daemon/config/installation.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/arbiter/resource_arbiter.hpp"
+#include "daemon/arbiter/pair_arbiter.hpp"
 #include "unit/cmocka.hpp"
 
 namespace lockstep::lone_node {
@@ -137,7 +137,7 @@ struct node final : resource_ports {
     std::vector<engine_command> notes; // that the peer is out
     std::vector<fence_answer> answers;
     std::vector<node_id> fenced;
-    resource_arbiter arbiter;
+    pair_arbiter arbiter;
 };
 
 using answer_list = std::vector<fence_answer>;

@@ -1,5 +1,5 @@
 // All nodes were off, and not all replicas are back: who goes on, and what the others wait for.
-#include "daemon/arbiter/resource_arbiter.hpp"
+#include "daemon/arbiter/pair_arbiter.hpp"
 
 #include <string>
 
@@ -10,7 +10,7 @@ namespace {
 
 using namespace lockstep::arbiter;
 using namespace lockstep::lone_node;
-using reason = resource_arbiter::reason;
+using reason = pair_arbiter::reason;
 
 constexpr instant boots_within = 60'000;
 

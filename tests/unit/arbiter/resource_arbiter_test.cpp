@@ -1,4 +1,4 @@
-#include "daemon/arbiter/resource_arbiter.hpp"
+#include "daemon/arbiter/pair_arbiter.hpp"
 
 #include <string>
 #include <vector>
@@ -10,7 +10,7 @@ namespace {
 
 using namespace lockstep::arbiter;
 using namespace lockstep::lone_node;
-using reason = resource_arbiter::reason;
+using reason = pair_arbiter::reason;
 using enum fence_cause;
 
 // --- a Primary has lost its peer ---

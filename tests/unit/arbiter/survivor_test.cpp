@@ -1,5 +1,5 @@
 // The survivor of a lost Primary: whom it leaves out, how long it waits, and when it is promoted.
-#include "daemon/arbiter/resource_arbiter.hpp"
+#include "daemon/arbiter/pair_arbiter.hpp"
 
 #include <string>
 #include <vector>
@@ -11,7 +11,7 @@ namespace {
 
 using namespace lockstep::arbiter;
 using namespace lockstep::lone_node;
-using reason = resource_arbiter::reason;
+using reason = pair_arbiter::reason;
 using enum fence_cause;
 
 void a_survivor_claims_waits_out_the_lease_and_is_promoted(void**) {
@@ -351,7 +351,7 @@ void who_was_replaced_without_its_daemon_is_connected_again(void**) {
         node here;
         resource_settings settings{"data", self, peer, lease, outdate_limit};
         settings.may_be_replaced = may_be_replaced;
-        resource_arbiter next(settings, here);
+        pair_arbiter next(settings, here);
         here.kept.primary = peer;
         here.kept.in_sync = {peer};
         here.facts.running = here.facts.stands_alone = true;
@@ -365,7 +365,7 @@ void who_starts_an_engine_connects_it_first(void**) {
     node here;
     resource_settings settings{"data", self, peer, lease, outdate_limit};
     settings.may_be_replaced = true;
-    resource_arbiter next(settings, here);
+    pair_arbiter next(settings, here);
     here.kept.primary = peer;
     here.kept.in_sync = {peer};
     here.facts.running = here.facts.stands_alone = true;

@@ -2,7 +2,7 @@
 #include <cstring>
 #include <string>
 
-#include "daemon/cib/configuration.hpp"
+#include "daemon/pacemaker/cib/configuration.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -5,7 +5,7 @@
 
 #include <fmt/format.h>
 
-#include "daemon/cib/peer_constraint.hpp"
+#include "daemon/pacemaker/cib/peer_constraint.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -1,7 +1,7 @@
 // Stored state is used only while its node ids stand for the same nodes.
 #include <string>
 
-#include "daemon/store/node_names.hpp"
+#include "daemon/cluster/store/node_names.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -1,5 +1,5 @@
 // Which resources of drbd.conf a daemon serves, with whom, and how far they protect.
-#include "daemon/resource_table.hpp"
+#include "daemon/lockstepd/resource_table.hpp"
 
 #include <unistd.h>
 

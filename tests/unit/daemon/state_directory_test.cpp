@@ -11,7 +11,7 @@
 #include <fstream>
 #include <string>
 
-#include "daemon/store/state_directory.hpp"
+#include "daemon/cluster/store/state_directory.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

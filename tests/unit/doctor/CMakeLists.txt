@@ -1,5 +1,5 @@
-lockstep_test(corosync_conf_test SOURCES corosync_conf_test.cpp DEPENDS daemon/doctor)
-lockstep_test(corosync_refusal_test SOURCES corosync_refusal_test.cpp DEPENDS daemon/doctor)
+lockstep_test(corosync_conf_test SOURCES corosync_conf_test.cpp DEPENDS daemon/cli/doctor)
+lockstep_test(corosync_refusal_test SOURCES corosync_refusal_test.cpp DEPENDS daemon/cli/doctor)
 foreach(subject doctor examples)
   lockstep_program_test(${subject} TIMEOUT 900
     COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${subject}_test.py ${CMAKE_SOURCE_DIR}/conf

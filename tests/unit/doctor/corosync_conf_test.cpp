@@ -1,8 +1,8 @@
 // corosync.conf as it is read, and the times that follow from it.
 #include <string>
 
-#include "daemon/doctor/corosync_conf.hpp"
-#include "daemon/doctor/duration.hpp"
+#include "daemon/cli/doctor/corosync_conf.hpp"
+#include "daemon/cli/doctor/duration.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

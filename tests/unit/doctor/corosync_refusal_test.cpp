@@ -1,5 +1,5 @@
 // What corosync says of a file that it does not start with, and what is made of it.
-#include "daemon/doctor/corosync_refusal.hpp"
+#include "daemon/cli/doctor/corosync_refusal.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -1,7 +1,7 @@
 // Which disks count as lost, as the engines' events tell it.
 #include <string>
 
-#include "daemon/engines/disk_losses.hpp"
+#include "daemon/lockstepd/engines/disk_losses.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

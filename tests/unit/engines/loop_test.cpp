@@ -14,8 +14,8 @@
 
 #include <fmt/format.h>
 
-#include "daemon/engines/engine_commands.hpp"
-#include "daemon/engines/event_stream.hpp"
+#include "daemon/lockstepd/engines/engine_commands.hpp"
+#include "daemon/lockstepd/engines/event_stream.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -3,7 +3,7 @@
 #include <fstream>
 #include <string>
 
-#include "daemon/engines/resource_view.hpp"
+#include "daemon/lockstepd/engines/resource_view.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

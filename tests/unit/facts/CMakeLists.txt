@@ -1,1 +1,1 @@
-lockstep_test(facts_test SOURCES facts_test.cpp DEPENDS daemon/facts daemon/recipe)
+lockstep_test(facts_test SOURCES facts_test.cpp DEPENDS daemon/services/facts daemon/cli/recipe)

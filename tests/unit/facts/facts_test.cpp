@@ -6,14 +6,14 @@
 #include <cstring>
 #include <filesystem>
 
-#include "daemon/facts/inquiry.hpp"
-#include "daemon/facts/listeners.hpp"
-#include "daemon/facts/outside_writes.hpp"
-#include "daemon/facts/process_facts.hpp"
-#include "daemon/facts/service_files.hpp"
-#include "daemon/facts/unit_family.hpp"
-#include "daemon/promoter/pacemaker_steps.hpp"
-#include "daemon/recipe/service_texts.hpp"
+#include "daemon/cli/recipe/service_texts.hpp"
+#include "daemon/services/facts/inquiry.hpp"
+#include "daemon/services/facts/listeners.hpp"
+#include "daemon/services/facts/outside_writes.hpp"
+#include "daemon/services/facts/process_facts.hpp"
+#include "daemon/services/facts/service_files.hpp"
+#include "daemon/services/facts/unit_family.hpp"
+#include "daemon/services/steps/pacemaker_steps.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -107,11 +107,11 @@ void declarations_are_no_steps_and_reach_pacemaker(void**) {
     const auto read = with("data-paths \"echo /a\"; data-paths \"echo /b\"; local-files /c *.d; "
                            "unchecked-addresses fd00::1;")
                           .value();
-    assert_true(promoter::are_same(read.steps, with("")->steps));
+    assert_true(services::are_same(read.steps, with("")->steps));
     assert_non_null(std::strstr(recipe::crm_text(read, "a", "ms")->c_str(),
                                 " lockstep-local-files=\"/c *.d\""));
-    promoter::service_declarations back;
-    promoter::add_declarations(promoter::meta_attributes_for(read.declared), back);
+    services::service_declarations back;
+    services::add_declarations(services::meta_attributes_for(read.declared), back);
     assert_true(back.local_files == read.declared.local_files);
     assert_true(back.unchecked_addresses == words{"fd00::1"});
     assert_true(run_data_paths(back.data_paths.at(0)) == (words{"/a", "/b"}));

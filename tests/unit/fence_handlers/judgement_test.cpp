@@ -3,8 +3,8 @@
 #include <cstring>
 #include <string>
 
-#include "daemon/fence_handlers/disks.hpp"
-#include "daemon/fence_handlers/judgement.hpp"
+#include "daemon/pacemaker/fence_handlers/disks.hpp"
+#include "daemon/pacemaker/fence_handlers/judgement.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

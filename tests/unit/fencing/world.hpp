@@ -13,8 +13,8 @@
 #include <sys/stat.h>
 #include <vector>
 
+#include "daemon/base/loop/timer.hpp"
 #include "daemon/fencing/fencer.hpp"
-#include "daemon/loop/timer.hpp"
 #include "unit/cmocka.hpp"
 
 namespace lockstep::fencing {

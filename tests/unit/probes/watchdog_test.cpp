@@ -8,7 +8,7 @@
 #include <fstream>
 #include <string>
 
-#include "daemon/probes/watchdog.hpp"
+#include "daemon/lockstepd/health/watchdog.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

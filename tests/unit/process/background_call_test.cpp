@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "daemon/loop/background_call.hpp"
+#include "daemon/base/loop/background_call.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -12,7 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "daemon/process/child_process.hpp"
+#include "daemon/base/process/child_process.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

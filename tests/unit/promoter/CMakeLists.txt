@@ -1,11 +1,11 @@
-lockstep_test(promoter_settings_test SOURCES service_settings_test.cpp DEPENDS daemon/promoter)
-lockstep_test(promoter_sequence_test SOURCES step_sequence_test.cpp DEPENDS daemon/promoter)
-lockstep_test(promoter_check_test SOURCES step_check_test.cpp DEPENDS daemon/promoter)
+lockstep_test(promoter_settings_test SOURCES service_settings_test.cpp DEPENDS daemon/services/steps)
+lockstep_test(promoter_sequence_test SOURCES step_sequence_test.cpp DEPENDS daemon/services/steps)
+lockstep_test(promoter_check_test SOURCES step_check_test.cpp DEPENDS daemon/services/steps)
 
 # Real mounts, agents and addresses, as the installed daemon has them.
 if(NOT LOCKSTEP_SANITIZE)
   add_executable(service_chain_probe service_chain_probe.cpp)
-  target_link_libraries(service_chain_probe PRIVATE daemon_promoter fmt::fmt)
+  target_link_libraries(service_chain_probe PRIVATE daemon_services_steps fmt::fmt)
   add_dependencies(service_chain_probe lockstep-unmount)
 endif()
 lockstep_program_test(promoter_services

@@ -17,11 +17,11 @@
 
 #include <fmt/format.h>
 
-#include "daemon/loop/descriptor.hpp"
-#include "daemon/promoter/service_chain.hpp"
+#include "daemon/base/loop/descriptor.hpp"
+#include "daemon/services/steps/service_chain.hpp"
 
 using namespace lockstep;
-using namespace lockstep::promoter;
+using namespace lockstep::services;
 
 namespace {
 

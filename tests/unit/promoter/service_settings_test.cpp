@@ -3,13 +3,13 @@
 #include <cstring>
 #include <string>
 
-#include "daemon/promoter/service_settings.hpp"
+#include "daemon/config/service_settings.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
 
 using namespace lockstep;
-using namespace lockstep::promoter;
+using namespace lockstep::services;
 using std::chrono::seconds;
 
 result<std::vector<service_step>> read(const std::string& text) {

@@ -1,15 +1,15 @@
 // What a standby finds when it checks the steps of a service, with the real programs.
-#include "daemon/promoter/step_check.hpp"
+#include "daemon/services/steps/step_check.hpp"
 
 #include <string>
 
-#include "daemon/promoter/pacemaker_steps.hpp"
+#include "daemon/services/steps/pacemaker_steps.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
 
 using namespace lockstep;
-using namespace lockstep::promoter;
+using namespace lockstep::services;
 
 // Of the last step.
 std::string obstacle_of(std::span<const service_step> steps) {

@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "daemon/promoter/step_sequence.hpp"
+#include "daemon/services/steps/step_sequence.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
 
-using namespace lockstep::promoter;
+using namespace lockstep::services;
 using namespace std::chrono_literals;
 using kind = step_end::kind;
 using instant = step_sequence::instant;

@@ -1,9 +1,9 @@
 // Recipes, and the configuration that they stand for.
 #include <filesystem>
 
-#include "daemon/recipe/recipe_check.hpp"
-#include "daemon/recipe/recipe_reader.hpp"
-#include "daemon/recipe/service_texts.hpp"
+#include "daemon/cli/recipe/recipe_check.hpp"
+#include "daemon/cli/recipe/recipe_reader.hpp"
+#include "daemon/cli/recipe/service_texts.hpp"
 #include "kernel/base/text_file.hpp"
 #include "unit/cmocka.hpp"
 

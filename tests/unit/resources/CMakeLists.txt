@@ -1,5 +1,5 @@
-lockstep_test(daemon_resource_policy_test SOURCES resource_policy_test.cpp DEPENDS daemon/resources)
-lockstep_test(daemon_explain_test SOURCES explain_test.cpp DEPENDS daemon/resources)
-lockstep_test(daemon_local_resources SOURCES local_resources_test.cpp DEPENDS daemon/resources
+lockstep_test(daemon_resource_policy_test SOURCES resource_policy_test.cpp DEPENDS daemon/resource)
+lockstep_test(daemon_explain_test SOURCES explain_test.cpp DEPENDS daemon/resource)
+lockstep_test(daemon_local_resources SOURCES local_resources_test.cpp DEPENDS daemon/resource
               LIBRARIES arbiter_group)
-lockstep_test(unreachable_primary_test SOURCES unreachable_primary_test.cpp DEPENDS daemon/resources)
+lockstep_test(unreachable_primary_test SOURCES unreachable_primary_test.cpp DEPENDS daemon/resource)

@@ -4,14 +4,14 @@
 #include <set>
 #include <string>
 
-#include "daemon/resources/explain.hpp"
+#include "daemon/resource/explain.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
 
 using namespace lockstep;
 using namespace lockstep::daemon;
-using reason = arbiter::resource_arbiter::reason;
+using reason = arbiter::pair_arbiter::reason;
 using placement::rule;
 
 constexpr arbiter::node_id alpha = 1;

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/resources/local_resources.hpp"
+#include "daemon/resource/local_resources.hpp"
 #include "unit/arbiter/group.hpp"
 #include "unit/cmocka.hpp"
 
@@ -16,12 +16,12 @@ using arbiter::instant;
 using arbiter::node_id;
 using daemon::departure;
 using engines::command;
-using promoter::chain_state;
+using services::chain_state;
 
 constexpr instant second = 1'000'000'000;
 constexpr const char* name = "data";
 
-struct resource_services final : daemon::services {
+struct resource_services final : daemon::service_set {
     void start(instant not_before) override {
         address_at = not_before;
         state = not_before == arbiter::never ? chain_state::waiting : chain_state::starting;
@@ -31,8 +31,8 @@ struct resource_services final : daemon::services {
     void hold_starts(bool /*is_held*/) override {}
     void restart(std::size_t /*step*/) override { state = chain_state::starting; }
     void sync() override { ++syncs; }
-    promoter::chain_facts facts() const override {
-        promoter::chain_facts all;
+    services::chain_facts facts() const override {
+        services::chain_facts all;
         all.state = state;
         all.steps.resize(1);
         return all;
@@ -82,9 +82,9 @@ struct node final : daemon::node_ports, arbiter::test::surroundings {
              engines::engine_commands::on_end ended) override {
         orders.emplace_back(what, std::move(ended));
     }
-    std::unique_ptr<daemon::services>
+    std::unique_ptr<daemon::service_set>
     make_services(const std::string& /*resource*/,
-                  const std::vector<promoter::service_step>& steps) override {
+                  const std::vector<services::service_step>& steps) override {
         steps_of_chain = steps;
         auto made = std::make_unique<resource_services>();
         chain = made.get();
@@ -151,7 +151,7 @@ struct node final : daemon::node_ports, arbiter::test::surroundings {
         settle();
     }
 
-    void services_fail(promoter::verb during) {
+    void services_fail(services::verb during) {
         chain->state = chain_state::failed;
         here->find(name)->services_failed({"step", during, "its reason"});
         settle();
@@ -254,7 +254,7 @@ void a_move_whose_stop_fails_is_cancelled_and_can_be_repeated(void**) {
         at.daemons.at(2).book->propose(name, arbiter::move_to{2});
         at.settle();
         assert_int_equal(at.chain->state, chain_state::stopping);
-        at.services_fail(promoter::verb::stop);
+        at.services_fail(services::verb::stop);
         assert_int_equal(at.chain->state, chain_state::starting);
         assert_false(at.here->find(name)->record()->moving);
         assert_true(at.here->find(name)->cancelled_move().ends_with("stopped: its reason"));
@@ -303,12 +303,12 @@ void a_standby_whose_demotion_is_refused_keeps_the_services(void**) {
 void a_failed_service_is_synced_before_it_is_demoted_by_force(void**) {
     node at(true);
     serve_beside_an_able_peer(at);
-    at.services_fail(promoter::verb::look);
+    at.services_fail(services::verb::look);
     at.report_to_itself();
     at.after(100 * second); // a slow stop outlasts the pause after the failure
     at.report_to_itself();
     assert_int_equal(at.chain->state, chain_state::stopping);
-    at.services_fail(promoter::verb::stop);
+    at.services_fail(services::verb::stop);
     assert_int_equal(at.chain->syncs, 1);
     assert_true(at.orders.empty());
     at.here->find(name)->services_synced({});
@@ -319,13 +319,13 @@ void a_failed_service_is_synced_before_it_is_demoted_by_force(void**) {
 void failures_in_a_row_do_not_lengthen_the_pause(void**) {
     node at(true);
     serve_beside_an_able_peer(at);
-    at.services_fail(promoter::verb::look);
+    at.services_fail(services::verb::look);
     at.report_to_itself();
-    at.services_fail(promoter::verb::stop);
+    at.services_fail(services::verb::stop);
     at.here->find(name)->services_synced(tl::unexpected(error{"too many open files", {}, {}, 0}));
     at.ends(command::demote_with_errors, false);
     for (int again = 0; again < 7; ++again) {
-        at.services_fail(promoter::verb::stop);
+        at.services_fail(services::verb::stop);
         assert_true(at.last_problem.ends_with("tried again in 10 s"));
     }
     assert_true(at.orders.empty());
@@ -419,7 +419,7 @@ void a_failed_stop_during_a_shutdown_ends_in_a_demotion_without_fencing(void**) 
     node at(true);
     serve_beside_an_able_peer(at);
     shut_down(at);
-    at.services_fail(promoter::verb::stop);
+    at.services_fail(services::verb::stop);
     assert_int_equal(at.chain->state, chain_state::failed);
     assert_string_equal(at.here->reasons_to_stay().c_str(), "");
     at.here->find(name)->services_synced({});
@@ -427,7 +427,7 @@ void a_failed_stop_during_a_shutdown_ends_in_a_demotion_without_fencing(void**) 
     at.say();
     at.ends(command::demote_with_errors);
     assert_true(at.here->is_free());
-    at.services_fail(promoter::verb::stop);
+    at.services_fail(services::verb::stop);
     assert_int_equal(at.here->find(name)->escalated(), daemon::escalation::none);
 }
 
@@ -436,7 +436,7 @@ void a_shutdown_does_not_wait_for_a_stop_that_it_may_not_force(void**) {
     at.is_promoted();
     at.services_end(chain_state::running);
     shut_down(at);
-    at.services_fail(promoter::verb::stop);
+    at.services_fail(services::verb::stop);
     assert_int_equal(at.chain->state, chain_state::failed);
     assert_string_equal(at.here->reasons_to_stay().c_str(),
                         "resource data: step could not be stopped: its reason");
@@ -456,7 +456,7 @@ void a_reload_ends_the_pause_and_starts_the_corrected_steps(void**) {
     at.is_promoted();
     for (int failures = 0; failures < 5; ++failures) {
         at.after(1000 * second);
-        at.services_fail(promoter::verb::start);
+        at.services_fail(services::verb::start);
     }
     assert_true(at.last_problem.ends_with("tried again in 160 s"));
     daemon::resource_terms terms = at.here->find(name)->terms();
@@ -466,17 +466,17 @@ void a_reload_ends_the_pause_and_starts_the_corrected_steps(void**) {
     at.services_end(chain_state::stopped);
     assert_int_equal(at.chain->state, chain_state::starting);
     assert_string_equal(at.steps_of_chain.at(0).name.c_str(), "corrected");
-    at.services_fail(promoter::verb::start);
+    at.services_fail(services::verb::start);
     assert_true(at.last_problem.ends_with("tried again in 10 s"));
 }
 
 void a_failing_stop_is_repeated_at_once_with_a_new_limit(void**) {
     node at;
-    at.services_fail(promoter::verb::stop);
+    at.services_fail(services::verb::stop);
     daemon::resource_terms terms = at.here->find(name)->terms();
     const auto started = terms.policy.services[0].what;
     terms.policy.services[0].stop_limit = std::chrono::seconds(120);
-    terms.policy.services[0].what = promoter::unit_step{"another.service"};
+    terms.policy.services[0].what = services::unit_step{"another.service"};
     at.here->serve(terms);
     assert_int_equal(at.chain->state, chain_state::stopping);
     assert_int_equal(at.steps_of_chain.at(0).stop_limit.count(), 120);

@@ -2,7 +2,7 @@
 #include <cstring>
 #include <string>
 
-#include "daemon/resources/resource_policy.hpp"
+#include "daemon/config/resource_policy.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

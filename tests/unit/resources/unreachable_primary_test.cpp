@@ -1,5 +1,5 @@
 // When the third host of a mesh disconnects from a Primary that only replication still reaches.
-#include "daemon/resources/unreachable_primary.hpp"
+#include "daemon/resource/unreachable_primary.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -1,1 +1,1 @@
-lockstep_test(score_attributes SOURCES attributes_test.cpp DEPENDS daemon/scores)
+lockstep_test(score_attributes SOURCES attributes_test.cpp DEPENDS daemon/pacemaker/scores)

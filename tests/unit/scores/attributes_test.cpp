@@ -1,5 +1,5 @@
 // Which node attributes follow from the engines' promotion scores.
-#include "daemon/scores/attributes.hpp"
+#include "daemon/pacemaker/scores/attributes.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

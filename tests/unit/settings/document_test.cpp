@@ -4,7 +4,7 @@
 #include <cstring>
 #include <string>
 
-#include "daemon/settings/document.hpp"
+#include "daemon/config/document.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

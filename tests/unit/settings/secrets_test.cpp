@@ -2,8 +2,8 @@
 #include <cstring>
 #include <filesystem>
 
-#include "daemon/settings/document.hpp"
-#include "daemon/settings/secrets.hpp"
+#include "daemon/config/document.hpp"
+#include "daemon/config/secrets.hpp"
 #include "kernel/base/text_file.hpp"
 #include "unit/cmocka.hpp"
 

@@ -1,1 +1,1 @@
-lockstep_test(transfer_test SOURCES transfer_test.cpp DEPENDS daemon/transfer)
+lockstep_test(transfer_test SOURCES transfer_test.cpp DEPENDS daemon/cli/transfer)

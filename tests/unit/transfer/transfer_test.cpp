@@ -3,9 +3,9 @@
 #include <filesystem>
 #include <fstream>
 
-#include "daemon/transfer/copy_record.hpp"
-#include "daemon/transfer/data_links.hpp"
-#include "daemon/transfer/file_tree.hpp"
+#include "daemon/cli/transfer/copy_record.hpp"
+#include "daemon/cli/transfer/data_links.hpp"
+#include "daemon/cli/transfer/file_tree.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -1,0 +1,348 @@
+// lockstep: what administrators ask of lockstepd, and what the engines' handlers call.
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <cstdio>
+#include <filesystem>
+#include <iterator>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
+
+#include "agent/daemon_client/client.hpp"
+#include "agent/status/cluster_status.hpp"
+#include "daemon/base/process/printable.hpp"
+#include "daemon/cli/lockstep/drain_command.hpp"
+#include "daemon/cli/lockstep/handler_commands.hpp"
+#include "daemon/cli/lockstep/move_commands.hpp"
+#include "daemon/cli/lockstep/status_view.hpp"
+#include "daemon/cli/lockstep/working_directory.hpp"
+
+namespace {
+
+using namespace lockstep;
+using daemon::request;
+using daemon::verb;
+
+constexpr int code_no_answer = 1;
+constexpr int code_objection = 3;
+
+int complain(const std::string& text) {
+    fmt::print(stderr, "lockstep: {}\n", daemon::printable(text));
+    return code_no_answer;
+}
+
+struct client_options {
+    std::uint32_t wait_s = 30;
+    bool as_json = false;
+    bool is_dry_run = false;
+    bool is_forced = false;
+    bool is_shutdown = false;
+};
+
+constexpr std::chrono::seconds explained_within{5};
+
+// What a resource waits for, while somebody waits for it. Empty: nobody can say.
+std::string what_it_waits_for(const std::string& resource) {
+    request what;
+    what.what = verb::explain;
+    what.resource = resource;
+    const auto said = daemon::ask(what, explained_within);
+    return said && said->code == 0 ? daemon::explanation_for_people(said->text).value_or("") : "";
+}
+
+// The answer to a move cannot say this, because older clients accept no text with a success.
+void warn_of_force(const request& move) {
+    request what;
+    what.what = verb::status;
+    if (const auto said = daemon::ask(what, explained_within); said && said->code == 0) {
+        fmt::print(stderr, "{}",
+                   daemon::forced_demotions_for_people(said->text, move.resource).value_or(""));
+    }
+}
+
+bool is_move(verb what) {
+    return what == verb::evict || what == verb::standby || what == verb::node_standby ||
+           what == verb::leave || what == verb::rebalance;
+}
+
+bool stops_services(verb what) {
+    return is_move(what) || what == verb::demote || what == verb::restart;
+}
+
+// What becomes of a request that has timed out. Empty: nothing is known, as of a hung daemon.
+std::string outlook_for(const request& late, std::uint32_t waited_s) {
+    const bool goes_on = is_move(late.what) || late.what == verb::restart;
+    request status;
+    status.what = verb::status;
+    if ((!goes_on && late.what != verb::add_node) || !daemon::ask(status, explained_within)) {
+        return {};
+    }
+    return goes_on ? fmt::format(
+                         "the {} has not ended within {} s, and continues\n  -> lockstep status "
+                         "shows its progress; lockstep --wait SECONDS waits longer",
+                         late.what == verb::restart ? "restart" : "move", waited_s)
+                   : fmt::format("{} has not joined within {} s\n  -> start corosync and lockstepd "
+                                 "there, and repeat the command",
+                                 late.node, waited_s);
+}
+
+int run(const request& what, const client_options& how) {
+    std::string why;
+    std::string outlook;
+    const auto said = daemon::ask(what, std::chrono::seconds(how.wait_s), [&] {
+        why = what.what == verb::promote ? what_it_waits_for(what.resource) : "";
+        outlook = outlook_for(what, how.wait_s);
+    });
+    if (!said) {
+        complain(outlook.empty() ? said.error().text() : outlook);
+        fmt::print(stderr, "{}", why);
+        return code_no_answer;
+    }
+    if (said->code != 0) {
+        complain(said->text);
+        return said->code;
+    }
+    if (is_move(what.what)) {
+        warn_of_force(what);
+    }
+    if (said->text.empty()) {
+        return 0;
+    }
+    const auto text = how.as_json                  ? result<std::string>(said->text + "\n")
+                      : what.what == verb::explain ? daemon::explanation_for_people(said->text)
+                      : what.what == verb::history ? status::history_for_people(said->text)
+                      : what.what == verb::log
+                          ? daemon::log_for_people(said->text)
+                          : daemon::status_for_people(said->text, ::isatty(STDOUT_FILENO) != 0);
+    if (!text) {
+        return complain(text.error().text());
+    }
+    fmt::print("{}", how.as_json ? *text : daemon::printable(*text));
+    return 0;
+}
+
+int exit_code_of(const result<>& done) {
+    return done ? 0 : complain(done.error().text());
+}
+
+// systemd sets SERVICE_RESULT for the stop of a unit. A refusal cannot keep a node from shutting
+// down, and would only keep it from leaving in order.
+result<> check_quorum(const request& move, const client_options& how) {
+    if (move.what == verb::evict || move.what == verb::rebalance || how.is_forced ||
+        how.is_shutdown || std::getenv("SERVICE_RESULT") != nullptr) {
+        return {};
+    }
+    return daemon::check_quorum_without(move.node).map_error([](error why) {
+        why.remedy += ", or add --force";
+        return why;
+    });
+}
+
+// The wait for a resync and the move share one limit, of which a shutdown keeps half for the move.
+int run_move(const request& what, client_options how) {
+    const std::chrono::seconds limit(how.wait_s);
+    if (const auto kept = check_quorum(what, how); !kept) {
+        return exit_code_of(kept);
+    }
+    if (how.is_dry_run) {
+        return exit_code_of(daemon::print_preview(what, limit));
+    }
+    if (what.what == verb::rebalance) {
+        const auto shown = daemon::print_preview(what, limit, true);
+        return shown ? run(what, how) : exit_code_of(shown);
+    }
+    const auto began = std::chrono::steady_clock::now();
+    if (how.is_shutdown) {
+        request first;
+        first.what = verb::begin_shutdown;
+        daemon::ask(first, explained_within); // an older daemon refuses it, and leaves all the same
+    }
+    if (const auto ready = how.is_forced ? result<>{}
+                                         : daemon::await_second_copies(
+                                               what, what.what == verb::leave ? limit / 2 : limit);
+        !ready) {
+        return exit_code_of(ready);
+    }
+    const auto waited =
+        std::chrono::floor<std::chrono::seconds>(std::chrono::steady_clock::now() - began);
+    how.wait_s = static_cast<std::uint32_t>(
+        std::max(what.what == verb::leave ? limit - waited : limit, std::chrono::seconds(1))
+            .count());
+    return run(what, how);
+}
+
+CLI::App* add_drain(CLI::App& program, daemon::drain_options& into) {
+    CLI::App* const made = program.add_subcommand(
+        "drain", "moves the services off a node, upgrades or reboots it, and waits for its resync");
+    made->add_option("NODE", into.node, "by default this one");
+    made->add_option("--run", into.command, "shell command to run here once the node is free");
+    made->add_flag("--force", into.is_forced, "also if the quorum needs the node");
+    made->add_flag("--reboot", into.reboots, "then reboots that node");
+    return made;
+}
+
+} // namespace
+
+// What needs more libraries than the engines' handlers should wait for is a program of its own.
+int run_setup(const CLI::App& command) {
+    std::error_code code;
+    const auto here = std::filesystem::read_symlink("/proc/self/exe", code);
+    const std::string& name = command.get_name();
+    const std::string program = here.parent_path().parent_path() / "lib/lockstep" /
+                                (name == "scrub" || name == "divergence"    ? "lockstep-" + name
+                                 : name == "takeover" || name == "rollback" ? "lockstep-takeover"
+                                                                            : "lockstep-setup");
+    std::vector<std::string> words = command.remaining();
+    words.insert(words.begin(), {program, command.get_name()});
+    std::vector<char*> given;
+    std::transform(words.begin(), words.end(), std::back_inserter(given),
+                   [](std::string& each) { return each.data(); });
+    given.push_back(nullptr);
+    ::execv(program.c_str(), given.data());
+    return complain(fail_errno(errno, "can't be run", program).value().text());
+}
+
+int main(int argc, char** argv) try {
+    request what;
+    client_options how;
+    CLI::App program("lockstep: the cluster's view of its replicated resources");
+    program.set_version_flag("--version", LOCKSTEP_VERSION);
+    program.require_subcommand(1);
+    program.add_option("--wait", how.wait_s, "seconds to wait for the daemon and for what it does")
+        ->check(CLI::Range(1, 86'400))
+        ->capture_default_str();
+    const auto command = [&](verb which, const char* about) {
+        CLI::App* const made = program.add_subcommand(std::string(daemon::name_of(which)), about);
+        made->callback([&what, which] { what.what = which; });
+        return made;
+    };
+    const auto with_resource = [&](CLI::App* to) {
+        return to->add_option("RESOURCE", what.resource, "its name in drbd.conf");
+    };
+    const auto with_node = [&](CLI::App* to, const std::string& name = "NODE") {
+        return to->add_option(name, what.node, "name of a node, or corosync's number of it");
+    };
+    const auto with_votes = [&](CLI::App* to) {
+        to->add_option("--votes", what.votes, "number of votes of the node")
+            ->check(CLI::Range(1, 1000))
+            ->capture_default_str();
+    };
+    const auto with_json = [&](CLI::App* to) {
+        to->add_flag("--json", how.as_json, "for programs");
+        return to;
+    };
+    const auto with_dry_run = [&](CLI::App* to) {
+        to->add_flag("--dry-run", how.is_dry_run, "shows what would move, and changes nothing");
+        return to;
+    };
+    const auto with_force = [&](CLI::App* to) {
+        to->add_flag("--force", how.is_forced,
+                     "also if the node has the only good copy, or the quorum needs it");
+        return with_dry_run(to);
+    };
+    with_json(command(verb::status, "shows the cluster as this node's daemon sees it"));
+    with_resource(
+        with_json(command(verb::explain, "explains why a resource is or is not Primary here")))
+        ->required();
+    with_json(command(verb::log, "prints the recent log of this node's daemon"));
+    with_resource(command(verb::promote, "makes this node primary"))->required();
+    with_resource(command(verb::demote, "demotes this node and puts the resource on hold"))
+        ->required();
+    CLI::App* const evict = with_dry_run(command(verb::evict, "moves the Primary to another node"));
+    with_resource(evict)->required();
+    with_node(evict, "--to");
+    with_dry_run(command(verb::rebalance, "moves as few resources as needed for an even spread"));
+    CLI::App* const restart =
+        command(verb::restart, "restarts the services of a resource where it runs");
+    with_resource(restart)->required();
+    restart->add_option("STEP", what.argument, "only this step, and those after it");
+    daemon::drain_options drained;
+    const CLI::App* const drain = add_drain(program, drained);
+    with_resource(command(verb::hold, "turns automatic promotion off"))->required();
+    with_resource(
+        command(verb::maintenance, "sets a hold, and stops monitoring and restarting the services"))
+        ->required();
+    with_resource(command(verb::release, "ends a hold, or maintenance"))->required();
+    with_json(command(verb::history, "lists the last failovers with their causes and durations"));
+    with_node(with_force(
+        command(verb::standby, "moves all resources away from a node; by default this one")));
+    with_node(command(verb::online, "ends standby"));
+    command(verb::rejoin, "ends a leave, but keeps a standby");
+    command(verb::force_majority, "removes all offline voting nodes without a majority")
+        ->add_flag("--others-are-off")
+        ->disable_flag_override()
+        ->description("confirms that they are off, and will not return with their state")
+        ->required();
+    with_resource(
+        command(verb::may_force, "checks whether lockstepd would accept a forced promotion"))
+        ->required();
+    CLI::App* const may_stop = program.add_subcommand(
+        "may-stop", "checks whether a resource keeps its quorum without this node");
+    with_resource(may_stop)->required();
+    with_force(
+        command(verb::leave, "enters standby and disconnects the replicas, before a shutdown"))
+        ->add_flag("--shutdown", how.is_shutdown, "starts no service again, even if a stop fails");
+    with_node(command(verb::fence, "switches a node off"))->required();
+    command(verb::reload, "reads drbd.conf and lockstep.conf again");
+    with_votes(
+        command(verb::init, "creates the cluster record, with this node as the first that votes"));
+    CLI::App* const add = command(verb::add_node, "adds a voting node");
+    with_node(add)->required();
+    with_votes(add);
+    with_node(command(verb::remove_node, "removes a voting node"))->required();
+    CLI::App* const create = command(verb::create, "creates the record of a resource");
+    with_resource(create)->required();
+    with_node(create, "--in-sync")->description("the node whose disk has the data");
+    with_resource(command(verb::remove, "removes the record of a resource"))->required();
+    const CLI::App* setup = nullptr;
+    for (const auto& [name, about] :
+         {std::pair("setup", "sets up a pair, with or without a voter, interactively"),
+          std::pair("add", "makes the service of a recipe highly available"),
+          std::pair("apply",
+                    "checks this node's configuration files, and installs them on all nodes"),
+          std::pair("versions", "lists or compares the applied versions of these files"),
+          std::pair("doctor", "checks the configuration"),
+          std::pair("certificates", "creates a CA and the TLS certificates of nodes"),
+          std::pair("scrub", "compares all replicas, and repairs by majority"),
+          std::pair("divergence",
+                    "describes a split brain, and shows the data that its repair discarded"),
+          std::pair("takeover", "makes a distant copy Primary after the loss of the other site"),
+          std::pair("rollback", "returns a sync target to its last consistent state"),
+          std::pair("from-cman", "converts a cluster.conf")}) {
+        CLI::App* const made = program.add_subcommand(name, about);
+        made->set_help_flag();
+        made->prefix_command();
+        made->callback([&setup, made] { setup = made; });
+    }
+    daemon::handler_commands handlers(program);
+    CLI11_PARSE(program, argc, argv);
+    if (setup != nullptr) {
+        return run_setup(*setup);
+    }
+    if (!what.node.empty() && (what.what == verb::standby || what.what == verb::online)) {
+        what.what = what.what == verb::standby ? verb::node_standby : verb::node_online;
+    }
+    if (may_stop->parsed()) {
+        const auto kept = daemon::check_quorum_without({}, what.resource);
+        return exit_code_of(kept) == 0 ? 0 : code_objection;
+    }
+    if (drain->parsed() || (!how.is_dry_run && stops_services(what.what))) {
+        daemon::leave_replicated_directory();
+    }
+    if (drain->parsed()) {
+        // The stop of a service may take its whole stop-limit.
+        drained.limit = std::chrono::seconds(program.count("--wait") != 0 ? how.wait_s : 600);
+        return exit_code_of(daemon::drain(drained));
+    }
+    return handlers.is_given()  ? handlers.run()
+           : is_move(what.what) ? run_move(what, how)
+                                : run(what, how);
+} catch (const std::exception& problem) {
+    std::fprintf(stderr, "lockstep: %s\n", problem.what());
+    return 1;
+}

@@ -1,0 +1,45 @@
+// What `lockstep add` is going to do. Making the plan changes nothing. What an earlier run has done
+// is left out, so that an interrupted run can be repeated.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "daemon/cli/lockstep_setup/node_tasks.hpp"
+#include "daemon/cli/recipe/recipe.hpp"
+#include "daemon/cli/setup/answers.hpp"
+
+namespace lockstep::daemon {
+
+struct add_options {
+    std::string resource;
+    std::string recipe; // a name, or a path
+    std::string address;
+    std::string disk; // empty: the resource exists
+    std::string interface;
+    std::string directory;
+    bool is_dry_run = false;
+    bool is_confirmed = false;
+    bool uses_copy = false; // the files that the resource holds replace those of this node
+};
+
+struct add_plan {
+    recipe::recipe service;
+    node_task preparation;
+    setup::answers replicas;    // only with a disk
+    std::string resource_text;  // empty: drbd.conf has the resource
+    std::string settings_text;  // the whole new lockstep.conf; empty under Pacemaker
+    std::string crm_text;       // empty under lockstepd
+    bool needs_record = false;  // of a new resource; doctor insists on it
+    bool is_configured = false; // the manager has the service already, so its data are in place
+    bool uses_copy = false;
+    std::vector<std::string> warnings;
+    std::vector<std::string> units_before; // what to enable, to get the old service back
+
+    bool is_for_pacemaker() const { return !crm_text.empty(); }
+    std::string text() const;
+};
+
+result<add_plan> plan_addition(const add_options& how, const std::string& host);
+
+} // namespace lockstep::daemon

@@ -1,0 +1,11 @@
+// Checks of doctor that need the node itself, and not only its configuration.
+#pragma once
+
+#include "agent/config/tree.hpp"
+#include "daemon/cli/doctor/finding.hpp"
+
+namespace lockstep::daemon {
+
+void check_this_host(const config::document& drbd, doctor::findings& into);
+
+} // namespace lockstep::daemon

@@ -1,0 +1,89 @@
+#include "daemon/cli/recipe/recipe_reader.hpp"
+
+#include <fmt/format.h>
+
+#include "daemon/base/process/printable.hpp"
+#include "daemon/base/process/run_to_end.hpp"
+#include "daemon/base/process/shell.hpp"
+#include "daemon/lint/agents.hpp"
+#include "kernel/base/text_file.hpp"
+
+namespace lockstep::recipe {
+
+namespace {
+
+constexpr std::chrono::seconds variable_limit{60};
+constexpr std::size_t variable_output_bytes_max = std::size_t{1} << 20U;
+
+result<> evaluate(const variable& wanted, values& known) {
+    if (known.contains(wanted.name)) {
+        return fail(fmt::format("@{}@ has a value already", wanted.name), wanted.where,
+                    "give the variable another name");
+    }
+    const auto command = fill_in_command(wanted.command, wanted.where, known);
+    if (!command) {
+        return tl::unexpected(command.error());
+    }
+    daemon::program shell = daemon::shell_program(*command);
+    shell.limit = variable_limit;
+    daemon::finished_program done = daemon::run_to_end(shell, variable_output_bytes_max);
+    const std::string first_line = done.output.substr(0, done.output.find('\n'));
+    if (!done.good()) {
+        if (done.end.complaint.empty()) {
+            done.end.complaint = daemon::printable_line(first_line.substr(0, 200));
+        }
+        return fail(fmt::format("the command of the variable {} has failed: {}", wanted.name,
+                                done.end.text()),
+                    wanted.where, "it must print the value, and exit with 0");
+    }
+    known[wanted.name] = first_line;
+    return {};
+}
+
+result<> check_steps(const std::string& text, const std::string& file) {
+    return settings::parse_document(text, file).and_then([](const auto& all) -> result<> {
+        lint::surroundings around;
+        lint::ask_agents(all, around);
+        for (const settings::statement& each : all) {
+            const auto found = each.name() == "services" ? lint::mistakes_in_services(each, around)
+                                                         : std::vector<lint::mistake>{};
+            if (!found.empty()) {
+                return tl::unexpected(found.front().what);
+            }
+        }
+        return {};
+    });
+}
+
+} // namespace
+
+result<recipe>
+read_recipe(const std::string& bytes, const std::string& file, values known,
+            const std::function<result<>(const std::vector<std::string>&)>& check_packages) {
+    const auto text = plain_text(bytes, file);
+    // In a recipe, the check of a whole lockstep.conf finds only comments that hide a line.
+    if (const auto hidden = lint::find_mistakes(bytes, file, {}); !hidden.empty()) {
+        return tl::unexpected(hidden.front().what);
+    }
+    const auto needed =
+        text.and_then([&file](const std::string& it) { return parse_requirements(it, file); });
+    if (!needed) {
+        return tl::unexpected(needed.error());
+    }
+    std::vector<std::string> fixed = needed->packages;
+    std::erase_if(fixed,
+                  [](const std::string& each) { return each.find('@') != std::string::npos; });
+    result<> done = check_packages(fixed);
+    for (const variable& each : needed->variables) {
+        done = done.and_then([&] { return evaluate(each, known); });
+    }
+    return done.and_then([&] { return fill_in(*text, file, known); })
+        .and_then([&](const std::string& filled) {
+            return parse_requirements(filled, file)
+                .and_then([&](const requirements& all) { return check_packages(all.packages); })
+                .and_then([&] { return check_steps(filled, file); })
+                .and_then([&] { return parse_recipe(filled, file, known["resource"]); });
+        });
+}
+
+} // namespace lockstep::recipe

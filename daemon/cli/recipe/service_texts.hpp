@@ -1,0 +1,32 @@
+// The configuration that a recipe stands for. No I/O.
+#pragma once
+
+#include <string>
+
+#include "daemon/cli/recipe/recipe.hpp"
+
+namespace lockstep::recipe {
+
+std::string links_file_of(const std::string& resource);
+
+// The recipe's own files, the configuration of drbdlinks, and the conditions of its units.
+// Pacemaker also needs a drop-in, so that a shutdown moves the service before systemd stops its
+// units.
+std::map<std::string, std::string> node_files(const recipe& what, const std::string& resource,
+                                              bool is_for_pacemaker);
+
+// lockstep.conf with the services in the section of the resource, which is added if it is missing.
+// All other text stays as it is.
+result<std::string> with_services(const std::string& bytes, const std::string& file,
+                                  const recipe& what, const std::string& resource);
+
+// With steps `address` that name no interface, for nodes that name it differently.
+recipe without_interface(recipe what, const std::string& resource);
+
+std::string group_of(const std::string& resource);
+std::string primitive_name(const recipe& what, const std::string& resource, std::size_t step);
+// For `crm configure load`: the steps as a group on the promoted instance of `clone`.
+result<std::string> crm_text(const recipe& what, const std::string& resource,
+                             const std::string& clone);
+
+} // namespace lockstep::recipe

@@ -1,0 +1,290 @@
+#include "daemon/cli/setup/commissioning.hpp"
+
+#include <fcntl.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <chrono>
+#include <cstdio>
+#include <filesystem>
+#include <map>
+#include <sstream>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <nlohmann/json.hpp>
+
+#include "agent/status/cluster_status.hpp"
+#include "daemon/base/process/run_to_end.hpp"
+#include "daemon/base/process/shell.hpp"
+#include "daemon/config/secrets.hpp"
+#include "kernel/base/file_replacement.hpp"
+#include "kernel/base/text_file.hpp"
+
+namespace lockstep::setup {
+
+namespace {
+
+constexpr std::chrono::milliseconds looks_again_after{500};
+constexpr std::chrono::minutes promoted_within{5};
+
+void tell(const std::string& line) {
+    fmt::print("{}\n", line);
+    std::fflush(stdout);
+}
+
+result<> write_out(const planned_file& file) {
+    const std::string aside = file.path + example_suffix;
+    if (file.how == planned_file::way::beside_example &&
+        ::renameat2(AT_FDCWD, file.path.c_str(), AT_FDCWD, aside.c_str(), RENAME_NOREPLACE) != 0) {
+        return fail_errno(errno, "can't be made", aside);
+    }
+    if (file.how != planned_file::way::append) {
+        return replace_file(file.path, file.text, {.mode = 0644});
+    }
+    // lockstep.conf is the place for passwords.
+    const std::string path = std::filesystem::weakly_canonical(file.path);
+    return (std::filesystem::exists(path) ? read_file_unchanged(path) : std::string())
+        .and_then([&](const std::string& old) { return replace_file(path, old + file.text); });
+}
+
+std::string output_of(const command& words) {
+    return daemon::run_to_end({words, {}, {}}).output;
+}
+
+void wait_for(const std::string& what, const auto& is_there) {
+    tell("Waiting for " + what + ".");
+    while (!is_there()) {
+        std::this_thread::sleep_for(looks_again_after);
+    }
+}
+
+status::cluster_status cluster_now() {
+    return status::parse_cluster_status(output_of({"lockstep", "status", "--json"}))
+        .value_or(status::cluster_status());
+}
+
+// Empty: all are there.
+std::string missing_daemons(const answers& wanted, const std::string& host) {
+    const auto status =
+        nlohmann::json::parse(output_of({"lockstep", "status", "--json"}), nullptr, false);
+    if (!status.contains("members") || status["members"].empty()) {
+        return "corosync or lockstepd does not run on this node, " + host;
+    }
+    if (status["members"].size() >= wanted.members().size()) {
+        return {};
+    }
+    std::map<std::string, unsigned> joined;
+    std::istringstream lines(output_of({"corosync-quorumtool", "-l"}));
+    for (std::string line; std::getline(lines, line);) {
+        std::istringstream words(line);
+        unsigned id = 0;
+        for (std::string word; (id != 0 || words >> id) && words >> word;) {
+            joined[word] = id;
+        }
+    }
+    std::vector<std::string> reasons;
+    for (const member& each : wanted.members()) {
+        if (!joined.contains(each.name)) {
+            reasons.push_back(fmt::format("corosync does not reach {}: run setup there, or compare "
+                                          "corosync.conf, authkey and the firewall",
+                                          each.name));
+        } else if (std::count(status["members"].begin(), status["members"].end(),
+                              joined[each.name]) == 0) {
+            reasons.push_back("lockstepd does not run on " + each.name);
+        }
+    }
+    return reasons.empty() ? "a daemon is joining" : fmt::format("{}", fmt::join(reasons, "\n  "));
+}
+
+bool has_record(const status::cluster_status& cluster, const std::string& resource) {
+    return std::any_of(cluster.resources.begin(), cluster.resources.end(),
+                       [&](const auto& each) { return each.name == resource && each.recorded; });
+}
+
+std::vector<command> missing_records(const answers& wanted) {
+    const status::cluster_status cluster = cluster_now();
+    std::vector<command> all;
+    for (const member& node : wanted.members()) {
+        if (cluster.voters.empty() && node.name == cluster.self) {
+            all.push_back({"lockstep", "init"});
+        } else if (std::none_of(cluster.voters.begin(), cluster.voters.end(),
+                                [&](const auto& each) { return each.name == node.name; })) {
+            all.push_back({"lockstep", "add-node", node.name});
+        }
+    }
+    if (!has_record(cluster, wanted.resource)) {
+        all.push_back({"lockstep", "create", wanted.resource, "--in-sync", wanted.nodes[0].name});
+    }
+    return all;
+}
+
+struct replica_states {
+    std::vector<std::string> disks; // the first is this node's
+    bool has_given_up = false;
+    std::string tls_failure;
+
+    bool are_all(std::string_view state) const {
+        return !disks.empty() && std::ranges::count(disks, state) == std::ssize(disks);
+    }
+};
+
+replica_states states_of(const std::string& resource) {
+    using pointer = nlohmann::json::json_pointer;
+    const auto status = nlohmann::json::parse(
+        output_of({"drbdsetup", "status", "--json", resource}), nullptr, false);
+    if (!status.contains(pointer("/0/connections/0"))) {
+        return {{}, true, {}};
+    }
+    replica_states found;
+    found.disks.push_back(status[0].value(pointer("/devices/0/disk-state"), "Diskless"));
+    for (const auto& each : status[0]["connections"]) {
+        found.disks.push_back(each.value(pointer("/peer_devices/0/peer-disk-state"), "DUnknown"));
+        found.has_given_up |= each.value("connection-state", "") == "StandAlone";
+        found.tls_failure = each.value("security-warning", found.tls_failure);
+    }
+    return found;
+}
+
+result<> connection_lost(const std::string& resource) {
+    return fail("it does not connect to its peer", resource, "the log says why: journalctl -e");
+}
+
+} // namespace
+
+static result<> run_shown(const daemon::program& what, const std::string& typed) {
+    tell("+ " + typed);
+    if (const auto done = daemon::run_to_end(what); !done.good()) {
+        return fail(done.output + done.end.text(), typed,
+                    "correct that, and repeat the same command to continue");
+    }
+    return {};
+}
+
+result<> run_all(const std::vector<command>& commands) {
+    for (const command& words : commands) {
+        if (auto done = run_shown({words, {}, {}}, fmt::format("{}", fmt::join(words, " ")));
+            !done) {
+            return done;
+        }
+    }
+    return {};
+}
+
+result<> run_shell(const std::string& line) {
+    return run_shown(daemon::shell_program(line), "sh -c " + settings::mask_command(line).text);
+}
+
+// A first node that was installed anew meets a peer that has the data, and must not outrank it.
+result<> begin_first_sync(const answers& wanted, bool brings_data) {
+    replica_states now;
+    wait_for(wanted.nodes[1].name + (wanted.is_mesh() ? " and " + wanted.nodes[2].name : ""), [&] {
+        const replica_states before = std::exchange(now, states_of(wanted.resource));
+        if (!now.tls_failure.empty() && now.tls_failure != before.tls_failure) {
+            tell("  " + now.tls_failure);
+        }
+        return std::ranges::count(now.disks, "DUnknown") == 0 || now.has_given_up;
+    });
+    if (now.has_given_up) {
+        return connection_lost(wanted.resource);
+    }
+    const bool is_new = brings_data || now.are_all("Inconsistent");
+    std::vector<command> commands;
+    if (wanted.failover == "lockstepd" && (is_new || now.disks.front() == "UpToDate")) {
+        commands = missing_records(wanted);
+    }
+    if (is_new) {
+        commands.push_back({"drbdadm", "primary", "--force", wanted.resource});
+    }
+    return run_all(commands);
+}
+
+result<> carry_out(const plan& what) {
+    if (result<> made = run_all(what.key_commands); !made) {
+        return made;
+    }
+    for (const planned_file& each : what.files) {
+        if (result<> written = write_out(each); !written) {
+            return written;
+        }
+    }
+    return run_all(what.commands);
+}
+
+result<> join_the_others(const plan& what, const answers& wanted, const std::string& host) {
+    const bool by_daemons = wanted.failover == "lockstepd";
+    if (by_daemons) {
+        std::string told;
+        wait_for("corosync and lockstepd on all nodes", [&] {
+            const std::string missing = missing_daemons(wanted, host);
+            if (std::exchange(told, missing) != missing && !missing.empty()) {
+                tell("  " + missing);
+            }
+            return missing.empty();
+        });
+        if (result<> read = run_all({{"lockstep", "reload"}}); !read) {
+            return read;
+        }
+    }
+    if (host == wanted.nodes[0].name) {
+        return begin_first_sync(wanted, what.brings_data);
+    }
+    if (by_daemons) {
+        wait_for(wanted.nodes[0].name, [&] { return has_record(cluster_now(), wanted.resource); });
+    }
+    return {};
+}
+
+result<> hand_over_to_pacemaker(const answers& wanted, const std::string& host) {
+    const bool is_first = host == wanted.nodes[0].name;
+    if (is_first) {
+        if (result<> loaded =
+                run_all({{"crm", "configure", "load", "update", pacemaker_file_of(wanted)}});
+            !loaded) {
+            return loaded;
+        }
+    }
+    const std::string clone = "ms_" + wanted.resource;
+    const auto deadline = std::chrono::steady_clock::now() + promoted_within;
+    bool runs = false;
+    wait_for("Pacemaker to promote " + clone, [&] {
+        const std::string places = output_of({"crm_resource", "--locate", "--resource", clone});
+        runs = std::ranges::count(places, '\n') >= std::ssize(wanted.replicas()) &&
+               (places.find(" Promoted") != std::string::npos ||
+                places.find(" Master") != std::string::npos);
+        return runs || (is_first && std::chrono::steady_clock::now() >= deadline);
+    });
+    return runs
+               ? result<>()
+               : fail("Pacemaker has not promoted it within five minutes", clone,
+                      "crm status and crm_verify -LV say why; then repeat the same lockstep setup");
+}
+
+result<> follow_sync(const std::string& resource) {
+    std::string told;
+    replica_states now;
+    wait_for("the first sync; it goes on after Ctrl-C", [&] {
+        constexpr std::string_view key = " done:";
+        const std::string status = output_of({"drbdsetup", "status", resource});
+        if (const std::size_t at = status.find(key); at != std::string::npos) {
+            const std::string percent =
+                status.substr(at + key.size(), status.find('.', at) - at - key.size());
+            if (percent != told) {
+                tell("  " + percent + " %");
+                told = percent;
+            }
+        }
+        now = states_of(resource);
+        return now.are_all("UpToDate") || now.has_given_up;
+    });
+    if (!now.are_all("UpToDate")) {
+        return connection_lost(resource);
+    }
+    tell(now.disks.size() > 2 ? "All nodes are UpToDate." : "Both nodes are UpToDate.");
+    return {};
+}
+
+} // namespace lockstep::setup

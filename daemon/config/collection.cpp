@@ -1,0 +1,110 @@
+#include "daemon/config/collection.hpp"
+
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <filesystem>
+#include <set>
+
+#include "agent/config/reader.hpp"
+#include "kernel/base/text_file.hpp"
+
+namespace lockstep::apply {
+
+static std::string normal(const std::string& path) {
+    std::error_code ignored; // the path is then used as it is
+    return std::filesystem::absolute(path, ignored).lexically_normal();
+}
+
+std::string resolved(const std::string& path) {
+    std::error_code code;
+    const std::filesystem::path real = std::filesystem::weakly_canonical(path, code);
+    return code ? path : real.native();
+}
+
+result<std::optional<stored_file>> read_stored_file(const std::string& path) {
+    struct stat status = {};
+    if (::stat(path.c_str(), &status) != 0) {
+        if (errno == ENOENT) {
+            return std::nullopt;
+        }
+        return fail_errno(errno, "cannot be read", path);
+    }
+    if (!S_ISREG(status.st_mode)) {
+        return fail("this is not a regular file", path, "move it away");
+    }
+    return read_file_unchanged(path).map([&status](std::string content) {
+        return std::optional(stored_file{status.st_mode & 0777U, std::move(content)});
+    });
+}
+
+std::vector<std::string> links_files(const std::string& settings_file) {
+    const auto all = settings::read_document(settings_file).and_then(daemon::policies::read);
+    std::set<std::string> files;
+    std::vector<std::string> mounted;
+    if (!all) {
+        return {};
+    }
+    for (const auto& [name, policy] : all->named()) {
+        for (const services::service_step& step : policy.services) {
+            if (const auto* const links = std::get_if<services::links_step>(&step.what)) {
+                files.insert(normal(links->file));
+            } else if (const auto* const mount = std::get_if<services::mount_step>(&step.what)) {
+                mounted.push_back(resolved(mount->directory) + "/");
+            }
+        }
+    }
+    std::erase_if(files, [&mounted](const std::string& file) {
+        return std::ranges::any_of(mounted, [real = resolved(file)](const std::string& directory) {
+            return real.starts_with(directory);
+        });
+    });
+    return {files.begin(), files.end()};
+}
+
+result<file_set> collect(const root_files& roots) {
+    config::document read;
+    config::diagnostics ignored;
+    (void)config::reader(read, ignored)
+        .read_file(roots.drbd); // an unreadable one is reported below
+    std::vector<std::string> paths = links_files(roots.settings);
+    paths.insert(paths.end(), {normal(roots.drbd), normal(roots.settings)});
+    for (std::size_t at = 1; at < read.files.size(); ++at) {
+        paths.push_back(normal(read.files[at]->path));
+    }
+    file_set all;
+    for (const std::string& path : paths) {
+        auto file = read_stored_file(path);
+        if (!file) {
+            return tl::unexpected(file.error());
+        }
+        if (*file) {
+            all[path] = **std::move(file);
+        }
+    }
+    return all;
+}
+
+result<daemon::policies> policies_in(const file_set& files, const std::string& settings_file) {
+    std::error_code ignored; // the path is then used as it is
+    const auto file =
+        files.find(std::filesystem::absolute(settings_file, ignored).lexically_normal());
+    return settings::parse_document(file != files.end() ? file->second.content : "", settings_file)
+        .and_then(daemon::policies::read);
+}
+
+std::vector<std::string> differing_paths(const file_set& one, const file_set& other) {
+    std::set<std::string> paths;
+    for (const auto& [from, to] : {std::pair{&one, &other}, {&other, &one}}) {
+        for (const auto& [path, file] : *from) {
+            if (const auto found = to->find(path);
+                found == to->end() || found->second.content != file.content) {
+                paths.insert(path);
+            }
+        }
+    }
+    return {paths.begin(), paths.end()};
+}
+
+} // namespace lockstep::apply

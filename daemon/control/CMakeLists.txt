@@ -1,6 +1,0 @@
-pkg_check_modules(LIBQB REQUIRED IMPORTED_TARGET libqb>=2.0.5)
-
-lockstep_room(daemon/control
-  SOURCES clients.cpp legacy_listener.cpp server.cpp socket_listener.cpp
-  DEPENDS kernel/base agent/daemon_client daemon/loop
-  LIBRARIES PkgConfig::LIBQB tl::expected)

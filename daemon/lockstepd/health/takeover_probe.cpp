@@ -1,0 +1,162 @@
+#include "daemon/lockstepd/health/takeover_probe.hpp"
+
+#include <fcntl.h>
+
+#include <fstream>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "kernel/base/owned_fd.hpp"
+
+namespace lockstep::probes {
+
+namespace {
+
+constexpr arbiter::instant check_interval = 10 * supervision::second;
+constexpr arbiter::instant check_interval_with_faults = 3 * supervision::second;
+
+bool is_standby(const daemon::local_resource& resource) {
+    return resource.terms().has_disk && !resource.is_serving() && !resource.is_in_maintenance();
+}
+
+// The open loads a module. The engine makes a device node of its own if /dev lacks one.
+bool has_driver(const std::string& name, const char* node) {
+    std::ifstream drivers("/proc/misc");
+    for (std::string word; drivers >> word;) {
+        if (word == name) {
+            return true;
+        }
+    }
+    return owned_fd(::open(node, O_RDWR | O_CLOEXEC)).valid();
+}
+
+std::string obstacle_of_front_end(const std::string& front_end) {
+    using driver = std::pair<const char*, const char*>;
+    const auto needed =
+        front_end == "loop"
+            ? std::vector<driver>{{"fuse", "/dev/fuse"}, {"loop-control", "/dev/loop-control"}}
+        : front_end == "ublk" ? std::vector<driver>{{"ublk-control", "/dev/ublk-control"},
+                                                    {"device-mapper", "/dev/mapper/control"}}
+                              : std::vector<driver>{};
+    for (const auto& [name, node] : needed) {
+        if (!has_driver(name, node)) {
+            return fmt::format("a takeover could not create the device: the kernel offers no {}",
+                               node);
+        }
+    }
+    return {};
+}
+
+} // namespace
+
+takeover_probe::takeover_probe(qb_loop_t* loop, const daemon::local_resources& resources,
+                               const pacemaker_probe& pacemaker,
+                               std::function<std::string(const std::string&)> front_end_of)
+    : resources_(resources), pacemaker_(pacemaker), front_end_of_(std::move(front_end_of)),
+      slot_(loop), next_(loop, [this] { running_ ? go_on() : poll(); }) {}
+
+std::span<const services::service_step>
+takeover_probe::steps_of(const daemon::local_resource& resource) const {
+    return resource.is_pacemakers() ? pacemaker_.steps_of(resource.name())
+                                    : std::span(resource.terms().policy.services);
+}
+
+bool takeover_probe::is_checked(const daemon::local_resource& resource) const {
+    const auto found = findings_.find(resource.name());
+    return found != findings_.end() && services::are_same(found->second.steps, steps_of(resource));
+}
+
+const daemon::local_resource* takeover_probe::next_due() const {
+    const daemon::local_resource* first = nullptr;
+    arbiter::instant first_due = now();
+    for (const auto& [name, resource] : resources_.all()) {
+        if (!is_standby(*resource)) {
+            continue;
+        }
+        if (!is_checked(*resource)) {
+            return resource.get();
+        }
+        if (const arbiter::instant due = findings_.at(name).due_at;
+            due < first_due && now() >= pause_until_) {
+            first = resource.get();
+            first_due = due;
+        }
+    }
+    return first;
+}
+
+void takeover_probe::poll() {
+    // The search counts towards the pause, because with many resources it takes the longest.
+    arbiter::instant began = now();
+    std::erase_if(findings_, [this](const auto& each) {
+        const auto found = resources_.all().find(each.first);
+        return found == resources_.all().end() || found->second->is_serving();
+    });
+    while (const daemon::local_resource* const resource = running_ ? nullptr : next_due()) {
+        const auto steps = steps_of(*resource);
+        running_ = {resource->name(), {{steps.begin(), steps.end()}, {}}, 0, began};
+        if (std::string text = obstacle_of_front_end(front_end_of_(resource->name()));
+            !text.empty()) {
+            running_->so_far.obstacles.push_back({std::move(text)});
+        }
+        go_on();
+        began = now();
+    }
+}
+
+void takeover_probe::go_on() {
+    const std::span<const services::service_step> steps = running_->so_far.steps;
+    while (running_->next_step < steps.size()) {
+        const services::step_check check(steps[running_->next_step],
+                                         steps.first(running_->next_step));
+        if (auto program = check.program()) {
+            slot_.run(*std::move(program),
+                      [this, check](const services::program_slot::program_end& end) {
+                          // A program that the daemon could not start says nothing about the step.
+                          if (!end.lacks_resources) {
+                              note(check.obstacle(end), end.how.too_late);
+                          }
+                          next_.set(std::chrono::seconds(end.lacks_resources ? 1 : 0));
+                      });
+            return;
+        }
+        note(check.obstacle(std::nullopt));
+    }
+    end_check();
+}
+
+void takeover_probe::note(const std::string& reason, bool is_slow_check) {
+    const services::service_step& step = running_->so_far.steps.at(running_->next_step++);
+    if (!reason.empty()) {
+        running_->so_far.obstacles.push_back(
+            {fmt::format("a takeover {} not start {}: {}", is_slow_check ? "might" : "could",
+                         step.name, reason),
+             is_slow_check});
+    }
+}
+
+void takeover_probe::end_check() {
+    finding& found = findings_[running_->resource] = std::move(running_->so_far);
+    found.due_at = now() + (found.obstacles.empty() ? check_interval : check_interval_with_faults);
+    const arbiter::instant pause = 9 * (now() - running_->began);
+    pause_until_ = now() + pause;
+    running_.reset();
+    next_.set({});
+}
+
+std::vector<supervision::fault> takeover_probe::faults() const {
+    std::vector<supervision::fault> all;
+    for (const auto& [resource, found] : findings_) {
+        for (const obstacle& each : found.obstacles) {
+            all.push_back(
+                {"takeover", resource, each.text,
+                 each.is_slow_check
+                     ? "Look for a high load or a slow disk there; lockstepd checks again by itself"
+                     : "Install or correct that there; lockstepd checks again by itself"});
+        }
+    }
+    return all;
+}
+
+} // namespace lockstep::probes

@@ -1,0 +1,72 @@
+// Tells people of failovers, failed services, fencing and changes of the verdict, by the notify
+// settings of lockstep.conf. The programs that deliver a notice run beside the daemon.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "daemon/base/process/child_process.hpp"
+#include "daemon/fencing/outcome.hpp"
+#include "daemon/handlers/plan.hpp"
+#include "daemon/lockstepd/group_link.hpp"
+#include "daemon/resource/local_resources.hpp"
+#include "daemon/supervision/notice_queue.hpp"
+#include "daemon/supervision/verdict_changes.hpp"
+
+namespace lockstep::daemon {
+
+class notifier {
+public:
+    // `rules` follows each reload.
+    notifier(const node_environment& env, const local_resources& resources, group_link& group,
+             const handlers::rules& rules, std::function<std::string()> status);
+
+    // What has happened on this node.
+    void failed_over(const supervision::failover& done);
+    void fenced(node_id node, const fencing::outcome& how);
+    void verdicts_may_differ() { are_verdicts_stale_ = true; }
+
+    void members_changed(const node_set& members);
+    void received(const supervision::notices& what);
+    void received(node_id from, const supervision::notices_handled& what);
+
+private:
+    struct delivery {
+        supervision::notices_handled outcome;
+        std::vector<std::unique_ptr<child_process>> programs;
+        std::size_t running = 0;
+    };
+    struct failures_seen {
+        std::string failure;
+        std::vector<unsigned> restarts; // of each step
+    };
+
+    void tick();
+    void post(supervision::notice what);
+    void watch_services();
+    void watch_verdicts();
+    void deliver_due();
+    void deliver(const std::vector<supervision::notice>& batch, const handlers::plan& how);
+    bool has_addressee(const std::string& event, const std::string& resource) const;
+
+    const node_environment& env_;
+    const local_resources& resources_;
+    group_link& group_;
+    const handlers::rules& rules_;
+    const std::function<std::string()> status_;
+    supervision::notice_queue queue_;
+    supervision::notices unsent_; // a new group has not agreed on its format yet
+    std::list<delivery> deliveries_;
+    std::map<std::string, failures_seen> failures_;
+    supervision::verdict_changes verdicts_;
+    bool are_verdicts_stale_ = true;
+    node_set members_;
+    unsigned ticks_ = 0;
+    loop_timer tick_;
+};
+
+} // namespace lockstep::daemon

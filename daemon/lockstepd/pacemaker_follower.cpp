@@ -1,0 +1,88 @@
+#include "daemon/lockstepd/pacemaker_follower.hpp"
+
+#include <algorithm>
+#include <filesystem>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "daemon/lockstepd/log.hpp"
+
+namespace lockstep::daemon {
+
+namespace {
+
+constexpr int nobody_there = 3; // see fence_handlers/wishes.hpp
+constexpr std::chrono::seconds again_after{10};
+constexpr std::chrono::minutes limit{5};
+
+std::vector<std::string> installed_program(std::vector<std::string> words) {
+    std::error_code code;
+    const auto here = std::filesystem::read_symlink("/proc/self/exe", code);
+    words.front() = here.parent_path().parent_path() / "lib/lockstep" / words.front();
+    return words;
+}
+
+} // namespace
+
+pacemaker_follower::pacemaker_follower(qb_loop_t* loop, task what)
+    : loop_(loop), task_(std::move(what)), soon_(loop, [this] { run(); }), writes_(loop, [this] {
+          is_written_ = true;
+          look();
+      }) {}
+
+bool pacemaker_follower::is_news(const std::string& wishes) const {
+    return told_ != wishes || (is_written_ && !wishes.empty());
+}
+
+void pacemaker_follower::look() {
+    if (!writes_.watch() || program_ || has_failed_) {
+        return;
+    }
+    const auto wishes = task_.wishes();
+    if (!wishes || !is_news(*wishes)) {
+        soon_.cancel();
+        return;
+    }
+    const auto now = std::chrono::steady_clock::now();
+    if (!soon_.is_set()) {
+        since_ = now;
+    }
+    const auto due = since_ + task_.settles_within(told_.value_or(""), *wishes);
+    soon_.set(std::max(due - now, std::chrono::steady_clock::duration::zero()));
+}
+
+void pacemaker_follower::run() {
+    has_failed_ = false;
+    auto wishes = task_.wishes();
+    if (program_ || !wishes || !is_news(*wishes)) {
+        return;
+    }
+    is_written_ = false;
+    told_ = *wishes;
+    child_process::hooks calls;
+    calls.ended = [this](const child_end& end) { ended(end); };
+    program_ = std::make_unique<child_process>(
+        loop_, program{installed_program(task_.program), *std::move(wishes), {}, limit},
+        std::move(calls));
+}
+
+void pacemaker_follower::ended(const child_end& end) {
+    program_.reset();
+    if (end.exit_code == 0) {
+        look(); // what has changed meanwhile was not told
+        return;
+    }
+    if (end.exit_code != nobody_there) {
+        log_error(fmt::format("{} are not as they should be: {}", task_.what, end.text()));
+    }
+    try_later();
+}
+
+void pacemaker_follower::try_later() {
+    told_.reset();
+    has_failed_ = true;
+    soon_.set(again_after);
+}
+
+} // namespace lockstep::daemon

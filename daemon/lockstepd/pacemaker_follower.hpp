@@ -1,0 +1,58 @@
+// What Pacemaker has to know of the daemons' doings follows them, whatever a program that was
+// killed has left, or a configuration of yesterday has brought back:
+//
+//   its constraints   no node without current data is promoted, and nothing stays behind
+//   its attributes    how good it would be to promote a resource here
+//
+// Looked at when this node knows something new, and when Pacemaker has written its configuration to
+// this node's disk. A program for each does it, one run at a time.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "daemon/base/loop/timer.hpp"
+#include "daemon/base/process/child_process.hpp"
+#include "daemon/lockstepd/health/cib_file_watch.hpp"
+
+namespace lockstep::daemon {
+
+class pacemaker_follower {
+public:
+    struct task {
+        std::string what;                 // that is to be as it should; for messages
+        std::vector<std::string> program; // [0]: its name beside the daemon's programs
+        // A line for each resource, for that program's standard input. None: nobody knows yet.
+        std::function<std::optional<std::string>()> wishes;
+        // How long a change may take to come together with others, or to be taken back.
+        // `told`: before it.
+        std::function<std::chrono::milliseconds(const std::string& told, const std::string& now)>
+            settles_within;
+    };
+
+    pacemaker_follower(qb_loop_t* loop, task what);
+
+    // Something may be known that was not before.
+    void look();
+
+private:
+    void run();
+    void ended(const child_end& end);
+    void try_later();
+    bool is_news(const std::string& wishes) const;
+
+    qb_loop_t* const loop_;
+    const task task_;
+    std::optional<std::string> told_;             // what the program was given last, and has done
+    bool is_written_ = false;                     // Pacemaker's configuration, since then
+    bool has_failed_ = false;                     // and waits for a while, whatever happens
+    std::chrono::steady_clock::time_point since_; // there is something to tell
+    loop_timer soon_;
+    probes::cib_file_watch writes_;
+    std::unique_ptr<child_process> program_;
+};
+
+} // namespace lockstep::daemon

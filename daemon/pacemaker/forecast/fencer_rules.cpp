@@ -1,0 +1,132 @@
+#include "daemon/pacemaker/forecast/fencer_rules.hpp"
+
+#include <regex.h>
+
+#include <algorithm>
+#include <map>
+#include <span>
+#include <sstream>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "kernel/base/crc32c.hpp"
+
+namespace lockstep::forecast {
+
+namespace {
+
+using names = std::set<std::string>;
+
+bool matches(const std::string& pattern, const std::string& name) {
+    regex_t compiled;
+    if (::regcomp(&compiled, pattern.c_str(), REG_EXTENDED | REG_NOSUB) != 0) {
+        return false;
+    }
+    const bool is_found = ::regexec(&compiled, name.c_str(), 0, nullptr, 0) == 0;
+    ::regfree(&compiled);
+    return is_found;
+}
+
+bool is_for(const cib::fencing_level& level, const cib::configuration& all,
+            const std::string& target) {
+    const cib::cluster_node* const node = all.find_node(target);
+    if (!level.target.empty()) {
+        return node != nullptr && all.find_node(level.target) == node;
+    }
+    if (!level.target_pattern.empty()) {
+        return matches(level.target_pattern, target);
+    }
+    return node != nullptr && node->attributes.contains(level.target_attribute) &&
+           node->attributes.at(level.target_attribute) == level.target_value;
+}
+
+// The devices of each level, by its index.
+using topology = std::map<std::uint32_t, names>;
+
+// The fencer uses the levels of one selector: those that name the node, or else any that match.
+std::vector<topology> topologies_for(const cib::configuration& all, const std::string& target) {
+    std::map<std::string, topology> by_selector; // the empty one stands for the node's name
+    for (const cib::fencing_level& each : all.fencing_levels) {
+        std::istringstream devices(is_for(each, all, target) ? each.devices : "");
+        for (std::string device; std::getline(devices, device, ',');) {
+            by_selector[each.target_pattern + each.target_attribute][each.index].insert(device);
+        }
+    }
+    std::vector<topology> found;
+    for (const auto& [selector, levels] : by_selector) {
+        if (selector.empty() || !by_selector.contains("")) {
+            found.push_back(levels);
+        }
+    }
+    return found;
+}
+
+// With a watchdog, a lost node fences itself.
+bool has_watchdog(const cib::configuration& all) {
+    const auto timeout = all.properties.find("stonith-watchdog-timeout");
+    return all.is_on("have-watchdog", false) && timeout != all.properties.end() &&
+           timeout->second.find_first_of("123456789") != std::string::npos;
+}
+
+// Empty if a level would succeed.
+names missing_devices(const topology& levels, const names& usable) {
+    names missing;
+    for (const auto& [index, devices] : levels) {
+        if (std::ranges::includes(usable, devices)) {
+            return {};
+        }
+        std::ranges::set_difference(devices, usable, std::inserter(missing, missing.end()));
+    }
+    return missing;
+}
+
+} // namespace
+
+std::string why_unfenceable(const cib::configuration& all, const scheduler_report& now,
+                            const std::string& target, const names& offered) {
+    names usable = has_watchdog(all) ? names{"watchdog"} : names{};
+    for (const scheduler_report::instance& each : now.instances) {
+        if (each.is_fencing_device && each.is_working && !each.is_disabled &&
+            offered.contains(each.id)) {
+            usable.insert(each.id);
+        }
+    }
+    for (const topology& each : topologies_for(all, target)) {
+        if (const names missing = missing_devices(each, usable); !missing.empty()) {
+            return fmt::format("each fencing level of {} has a fencing device that no other node "
+                               "can use: {}",
+                               target, fmt::join(missing, ", "));
+        }
+    }
+    return usable.empty()
+               ? fmt::format("no fencing device runs for {} that another node can use", target)
+               : "";
+}
+
+std::uint32_t fencing_digest(const cib::configuration& all) {
+    std::string text;
+    names devices;
+    for (const cib::resource& each : all.resources) {
+        if (!each.agent.starts_with("stonith:")) {
+            continue;
+        }
+        devices.insert({each.id, each.parent});
+        const cib::collection* const parent = all.find_collection(each.parent);
+        text += fmt::format("{} {} {} {}", each.id, each.agent, each.meta,
+                            parent != nullptr ? parent->meta : cib::values{});
+        // The digest is shown to all users, so it covers no parameter that may be a password.
+        for (const auto& [name, value] : each.parameters) {
+            text += name + (name.starts_with("pcmk_") ? value : "");
+        }
+    }
+    for (const cib::location& each : all.locations) {
+        if (devices.contains(each.resource)) {
+            text += fmt::format("{} {} {} {}", each.id, each.resource, each.node, each.score);
+        }
+    }
+    return crc32c(std::as_bytes(std::span(text)));
+}
+
+} // namespace lockstep::forecast

@@ -1,0 +1,24 @@
+// The rules by which Pacemaker's fencer succeeds, which a simulation takes for granted. Pure.
+//
+// Source: Pacemaker Explained, "Fencing Topologies". Without levels any one device is enough. With
+// levels, all devices of one level must succeed, and no other device is tried.
+#pragma once
+
+#include <cstdint>
+#include <set>
+#include <string>
+
+#include "daemon/pacemaker/cib/configuration.hpp"
+#include "daemon/pacemaker/forecast/scheduler_report.hpp"
+
+namespace lockstep::forecast {
+
+// `offered` are the devices that the fencers of the other nodes have for the target. Empty: the
+// target could be fenced.
+std::string why_unfenceable(const cib::configuration& all, const scheduler_report& now,
+                            const std::string& target, const std::set<std::string>& offered);
+
+// It changes if the fencers may have to offer other devices.
+std::uint32_t fencing_digest(const cib::configuration& all);
+
+} // namespace lockstep::forecast

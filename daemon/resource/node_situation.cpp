@@ -1,0 +1,83 @@
+#include "daemon/resource/node_situation.hpp"
+
+#include <algorithm>
+
+namespace lockstep::daemon {
+
+arbiter::placement_rules resource_terms::rules() const {
+    return {is_automatic(), policy.move_back, policy.is_spread && is_automatic(),
+            policy.with,    policy.apart,     policy.after};
+}
+
+node_set resource_terms::hosts_with_disks() const {
+    node_set hosts{has_disk ? arbitration.self : 0, arbitration.peer};
+    for (const arbiter::mesh_host& each : arbitration.mesh) {
+        hosts.insert(each.has_disk ? each.node : 0);
+    }
+    hosts.erase(0);
+    return hosts;
+}
+
+bool resource_terms::has_peer_among(const node_set& nodes) const {
+    return nodes.contains(arbitration.peer) ||
+           std::ranges::any_of(arbitration.mesh, [&nodes](const arbiter::mesh_host& each) {
+               return nodes.contains(each.node);
+           });
+}
+
+void lease_addresses(std::vector<services::service_step>& steps, const resource_terms& terms) {
+    for (services::service_step& each : steps) {
+        if (each.address) {
+            each.address->is_leased = terms.protects && !terms.two_primaries;
+        }
+    }
+}
+
+bool node_situation::is_behind() const {
+    const std::uint64_t chosen = arbiter::configuration_in(arbiter.book().state()).id;
+    return chosen != 0 && chosen != loaded_configuration;
+}
+
+const arbiter::resource_record* node_situation::last_record(const std::string& resource) const {
+    if (const auto* const committed = arbiter.book().committed_resource(resource)) {
+        return committed;
+    }
+    const auto& all = arbiter.book().state().resources;
+    const auto last = all.find(resource);
+    return last == all.end() || last->second.removed ? nullptr : &last->second;
+}
+
+bool node_situation::may_await_better_node(const resource_terms& terms,
+                                           const arbiter::resource_record& record) const {
+    // The first Primary of a group draws the others to its node, so it is the one to wait.
+    if (!terms.policy.with.empty()) {
+        return plan.of(terms.arbitration.name).chosen.because == placement::rule::best;
+    }
+    const std::vector<std::string>& prefer = terms.policy.prefer;
+    if (!prefer.empty() || !terms.policy.is_spread) {
+        return !prefer.empty() && prefer.front() != name && record.preferred != self &&
+               record.in_sync.size() > 1;
+    }
+    const auto& said = reports.of(terms.arbitration.name);
+    return plan.awaits_engines() ||
+           !std::ranges::all_of(terms.hosts_with_disks(), [&](node_id each) {
+               return said.contains(each) && record.in_sync.contains(each) &&
+                      (said.at(each).able || said.at(each).trouble == excluded_words ||
+                       said.at(each).trouble == distant_words);
+           });
+}
+
+arbiter::engine_facts
+resource_terms::without_incomplete_data(arbiter::engine_facts reported) const {
+    reported.may_lack_writes &=
+        !is_distant && std::ranges::any_of(arbitration.mesh, &arbiter::mesh_host::is_distant);
+    reported.up_to_date &= !reported.may_lack_writes;
+    return reported;
+}
+
+const char*
+resource_terms::data_obstacle(const std::optional<arbiter::engine_facts>& engine) const {
+    return is_distant ? distant_words : engine && engine->may_lack_writes ? incomplete_words : "";
+}
+
+} // namespace lockstep::daemon

@@ -1,0 +1,84 @@
+// What all resources of a node have in common, and what each of them is configured with.
+#pragma once
+
+#include <chrono>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "daemon/arbiter/arbiter.hpp"
+#include "daemon/config/resource_policy.hpp"
+#include "daemon/resource/local_relations.hpp"
+#include "daemon/resource/node_ports.hpp"
+#include "daemon/resource/service_doubt.hpp"
+
+namespace lockstep::daemon {
+
+using arbiter::node_id;
+using arbiter::node_set;
+
+// How this node is about to go, if it is.
+enum class departure : std::uint8_t {
+    none,
+    standby, // it runs nothing any more, and stays in sync
+    leaves,  // and leaves its peers
+};
+
+// As drbd.conf and lockstep.conf have it.
+struct resource_terms {
+    arbiter::resource_settings arbitration;
+    resource_policy policy;
+    bool protects = false;      // no acknowledged write can be missed
+    bool two_primaries = false; // allowed: who is primary is a cluster file system's matter
+    bool has_disk = true;
+    std::map<unsigned, std::string> disks{}; // their paths, by volume
+    bool is_distant = false;                 // this node gets the writes asynchronously
+
+    bool is_automatic() const { return policy.by == promotion::self && protects && !two_primaries; }
+    arbiter::placement_rules rules() const;
+    node_set hosts_with_disks() const;
+    // Beside a distant copy, a disk that has its data from there does not count as UpToDate.
+    arbiter::engine_facts without_incomplete_data(arbiter::engine_facts reported) const;
+    // Why this node's data cannot be used for a failover; empty if nothing is special about them.
+    const char* data_obstacle(const std::optional<arbiter::engine_facts>& engine) const;
+    bool has_peer_among(const node_set& nodes) const;
+};
+
+// An address can have a lease only where at most one engine may serve.
+void lease_addresses(std::vector<services::service_step>& steps, const resource_terms& terms);
+
+// It outlives the resources.
+struct node_situation {
+    arbiter::arbiter& arbiter;
+    node_ports& ports;
+    node_id self = 0;
+    std::string name;                     // of this node, as the configuration has it
+    std::chrono::nanoseconds detection{}; // within which corosync notices that a node is lost
+    departure leaving = departure::none;
+    // Its shutdown cannot be called off, so it starts no service, and cancels no move.
+    bool is_shutting_down = false;
+    std::optional<arbiter::instant> majority_lost{}; // since when there is none
+    placement::reports reports{};
+    cluster_placement plan{arbiter.book(), reports};
+    local_relations relations{plan};
+    std::uint64_t loaded_configuration = 0; // the id of a version of `lockstep apply`
+    service_doubts doubts{};
+
+    // The committed record of that resource; without a majority, the record as it was.
+    const arbiter::resource_record* last_record(const std::string& resource) const;
+    // The cluster has chosen configuration files that this daemon has not loaded yet.
+    bool is_behind() const;
+    // After an outage of all nodes: one that is still starting may be a better place than this one.
+    bool may_await_better_node(const resource_terms& terms,
+                               const arbiter::resource_record& record) const;
+};
+
+// Other nodes recognize these as the trouble in a report.
+constexpr const char* excluded_words = "lockstep.conf excludes this node";
+constexpr const char* distant_words = "it is a distant copy, which only lockstep takeover promotes";
+constexpr const char* incomplete_words = "it has only the data of the distant copy, which may lack "
+                                         "the last writes; bring the old Primary "
+                                         "back, or accept the loss by drbdadm primary";
+constexpr const char* behind_words = "this node has not loaded the applied configuration yet";
+
+} // namespace lockstep::daemon

@@ -1,0 +1,7 @@
+lockstep_room(daemon/services/address
+  SOURCES kernel_address.cpp
+  DEPENDS kernel/base agent/drbdsetup daemon/services/steps)
+
+add_executable(lockstep-address main.cpp)
+target_link_libraries(lockstep-address PRIVATE daemon_services_address)
+install(TARGETS lockstep-address RUNTIME DESTINATION lib/lockstep)

@@ -1,0 +1,184 @@
+#include "daemon/services/steps/address_claims.hpp"
+
+#include <fcntl.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <netinet/in.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <bit>
+#include <cerrno>
+#include <cstring>
+#include <filesystem>
+#include <memory>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "daemon/config/ip_address.hpp"
+#include "daemon/services/steps/address_network.hpp"
+#include "kernel/base/owned_fd.hpp"
+#include "kernel/control/protocol/runtime_directory.hpp"
+
+namespace lockstep::services {
+
+namespace {
+
+using settings::ip_address;
+
+constexpr std::string_view claim_prefix = "address-";
+constexpr std::chrono::seconds release_again_after{2};
+
+struct local_address {
+    ip_address address;
+    unsigned prefix = 0;
+};
+
+ip_address address_in(const sockaddr& socket) {
+    ip_address made{socket.sa_family == AF_INET6};
+    std::memcpy(
+        made.bytes.data(),
+        reinterpret_cast<const std::byte*>(&socket) +
+            (made.is_ipv6 ? offsetof(sockaddr_in6, sin6_addr) : offsetof(sockaddr_in, sin_addr)),
+        made.bits() / 8);
+    return made;
+}
+
+std::optional<std::vector<local_address>> local_addresses() {
+    ifaddrs* first = nullptr;
+    if (::getifaddrs(&first) != 0) {
+        return std::nullopt;
+    }
+    const std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)> owned(first, &::freeifaddrs);
+    std::vector<local_address> all;
+    for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
+        if (each->ifa_addr != nullptr && each->ifa_netmask != nullptr &&
+            (each->ifa_addr->sa_family == AF_INET || each->ifa_addr->sa_family == AF_INET6)) {
+            all.push_back({address_in(*each->ifa_addr)});
+            for (const std::uint8_t byte : address_in(*each->ifa_netmask).bytes) {
+                all.back().prefix += static_cast<unsigned>(std::popcount(byte));
+            }
+        }
+    }
+    return all;
+}
+
+std::optional<bool> has_address(const std::string& text) {
+    const auto all = local_addresses();
+    const auto wanted = ip_address::from_text(text);
+    return all && wanted
+               ? std::optional(std::ranges::count(*all, *wanted, &local_address::address) != 0)
+               : std::nullopt;
+}
+
+std::vector<std::string> claimed_addresses() {
+    std::vector<std::string> all;
+    std::error_code code; // without the directory nothing is claimed
+    for (std::filesystem::directory_iterator each(control::runtime_directory().root(), code), end;
+         !code && each != end; each.increment(code)) {
+        if (const std::string name = each->path().filename(); name.starts_with(claim_prefix)) {
+            all.push_back(name.substr(claim_prefix.size()));
+        }
+    }
+    return all;
+}
+
+// False if the file exists already, or cannot be created.
+bool create_mark(const std::string& path) {
+    return ::mknod(path.c_str(), S_IFREG | 0600, 0) == 0;
+}
+
+bool is_locked(const std::string& path) {
+    const owned_fd file(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+    struct flock holder = {};
+    holder.l_type = F_WRLCK;
+    return ::fcntl(file.get(), F_GETLK, &holder) != 0 || holder.l_type != F_UNLCK;
+}
+
+} // namespace
+
+std::string claim_file(const std::string& address) {
+    return fmt::format("{}/{}{}", control::runtime_directory().root(), claim_prefix, address);
+}
+
+bool is_claimed(const std::string& address) {
+    return ::access(claim_file(address).c_str(), F_OK) == 0 ||
+           std::ranges::count(claimed_addresses(), ip_address::from_text(address),
+                              &ip_address::from_text) != 0;
+}
+
+bool is_absent(const std::string& address) {
+    return has_address(address) == false;
+}
+
+bool is_present(const std::string& address) {
+    return has_address(address) == true;
+}
+
+result<> check_owner(const service_address& address) {
+    if (address.is_of_node) {
+        return fail("corosync.conf gives this address to a node", {},
+                    "the service needs an address of its own");
+    }
+    if (!is_claimed(address.address) && is_present(address.address)) {
+        return fail("the node has this address for itself", {},
+                    "the service needs an address of its own; if this one was added by hand for "
+                    "it, remove it by ip address delete");
+    }
+    return {};
+}
+
+result<> check_interface(const service_address& address) {
+    // "eth0:1" is eth0 with a label.
+    const std::string label = interface_of(address);
+    if (label.empty()) {
+        return fail("the node has no interface in the network of this address", {},
+                    "correct the address, or name an interface");
+    }
+    const std::string name = label.substr(0, label.find(':'));
+    if (::if_nametoindex(name.c_str()) == 0 && errno == ENODEV) {
+        return fail("the node has no interface " + name, {}, "name one that ip link lists");
+    }
+    const auto wanted = ip_address::from_text(address.address);
+    for (const local_address& each : local_addresses().value_or(std::vector<local_address>{})) {
+        if (!each.address.is_ipv6 && each.prefix < 31 &&
+            (wanted == each.address.first(each.prefix) ||
+             wanted == each.address.last(each.prefix))) {
+            return fail("this is the network's or broadcast address of an interface of the node",
+                        {}, "the service needs an address of its own");
+        }
+    }
+    return {};
+}
+
+// A claim that cannot be stored now is repeated by the step's address_guard.
+void address_claims::follow(std::set<std::string> configured, const std::set<std::string>& served) {
+    configured_ = std::move(configured);
+    const std::string root = control::runtime_directory().root();
+    ::mkdir(root.c_str(), 0700);
+    const bool is_first_since_boot = create_mark(root + "/claims-are-kept");
+    for (const std::string& each : configured_) {
+        if ((is_first_since_boot && served.contains(each)) ||
+            (!is_claimed(each) && is_absent(each))) {
+            create_mark(claim_file(each));
+        }
+    }
+    release_unused();
+}
+
+void address_claims::release_unused() {
+    for (const std::string& each : claimed_addresses()) {
+        if (configured_.contains(each)) {
+            continue;
+        }
+        if (is_absent(each) && !is_locked(claim_file(each))) {
+            ::unlink(claim_file(each).c_str());
+        } else {
+            again_.set(release_again_after);
+        }
+    }
+}
+
+} // namespace lockstep::services

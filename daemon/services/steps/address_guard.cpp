@@ -1,0 +1,134 @@
+#include "daemon/services/steps/address_guard.hpp"
+
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <utility>
+
+#include "daemon/services/steps/address_claims.hpp"
+#include "daemon/services/steps/address_network.hpp"
+#include "daemon/services/steps/step_program.hpp"
+#include "kernel/control/protocol/runtime_directory.hpp"
+
+namespace lockstep::services {
+
+constexpr std::chrono::milliseconds guard_check_interval{500};
+constexpr std::chrono::seconds guard_stalled_after{4};
+constexpr std::chrono::seconds guard_starts_within{10};
+
+bool has_lease(const service_address& address) {
+    return address.is_leased && control::runtime_directory().is_started(address.resource);
+}
+
+address_guard::address_guard(qb_loop_t* loop, const service_address& address,
+                             std::function<void(const std::string&)> log)
+    : address_(address), log_(std::move(log)), lock_file_(claim_file(address.address)),
+      starter_(loop), check_(loop, [this] { keep_running(); }) {
+    (void)claim(); // at a takeover, /run may have no inode left
+}
+
+result<> address_guard::claim() {
+    if (!is_claimed_ && !address_.is_of_node) {
+        is_claimed_ = is_claimed(address_.address) || is_absent(address_.address);
+    }
+    lock();
+    return is_claimed_ ? result<>{} : check_owner(address_);
+}
+
+int address_guard::lock() const {
+    if (struct stat status{};
+        is_claimed_ && (::fstat(lock_.get(), &status) != 0 || status.st_nlink == 0)) {
+        lock_.reset(::open(lock_file_.c_str(), O_RDONLY | O_CREAT | O_CLOEXEC, 0600));
+    }
+    return lock_.get();
+}
+
+pid_t address_guard::pid() const {
+    struct flock holder = {};
+    holder.l_type = F_WRLCK;
+    return ::fcntl(lock(), F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK ? holder.l_pid : 0;
+}
+
+bool address_guard::is_stalled() const {
+    using std::chrono::steady_clock;
+    steady_clock::time_point last_round;
+    if (::pread(lock(), &last_round, sizeof last_round, 0) != sizeof last_round) {
+        struct stat status {};
+        if (::fstat(lock(), &status) != 0) {
+            return false;
+        }
+        last_round = steady_clock::time_point(std::chrono::seconds(status.st_mtim.tv_sec) +
+                                              std::chrono::nanoseconds(status.st_mtim.tv_nsec));
+    }
+    return steady_clock::now() - last_round > guard_stalled_after;
+}
+
+void address_guard::kill() const {
+    if (const pid_t holder = pid(); holder > 0) {
+        ::kill(holder, SIGKILL);
+    }
+}
+
+void address_guard::start(std::function<void(const step_end&)> started) {
+    if (!has_lease(address_) || is_running()) {
+        keep_running();
+        started({step_end::kind::done, {}});
+    } else {
+        if (check_.is_set()) { // a monitor has noticed it before the timer
+            restart_.note();
+        }
+        started_ = std::move(started);
+        launch();
+    }
+}
+
+void address_guard::keep_running() {
+    if (!has_lease(address_)) {
+        return;
+    }
+    if (is_running()) {
+        check_.set(guard_check_interval);
+    } else {
+        log_("restarting lockstep-address for " + address_.address +
+             ", because it has died or hangs");
+        restart_.note();
+        launch();
+    }
+}
+
+void address_guard::launch() {
+    kill();
+    check_.cancel();
+    starter_.run(
+        {{helper_program("lockstep-address"), lock_file_, address_.resource, address_.address,
+          std::to_string(address_.prefix), interface_of(address_)},
+         {},
+         {},
+         guard_starts_within},
+        [this](const program_slot::program_end& end) {
+            const bool runs = end.how.exit_code == 0;
+            const std::string failure = runs ? ""
+                                             : "lockstep-address cannot make " + address_.address +
+                                                   " expire: " + end.how.text();
+            check_.set(runs ? guard_check_interval : guard_starts_within);
+            if (started_) {
+                using kind = step_end::kind;
+                std::exchange(started_, nullptr)({runs                  ? kind::done
+                                                  : end.lacks_resources ? kind::not_attempted
+                                                                        : kind::failed,
+                                                  failure});
+            } else if (!runs) {
+                log_(failure);
+            }
+        });
+}
+
+void address_guard::stop() {
+    check_.cancel();
+    starter_.cancel();
+    kill();
+}
+
+} // namespace lockstep::services

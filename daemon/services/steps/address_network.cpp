@@ -1,0 +1,224 @@
+#include "daemon/services/steps/address_network.hpp"
+
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <ifaddrs.h>
+#include <linux/rtnetlink.h>
+#include <net/if.h>
+#include <netinet/if_ether.h>
+#include <netpacket/packet.h>
+#include <sys/ioctl.h>
+
+#include <cerrno>
+#include <cstring>
+#include <fstream>
+#include <memory>
+#include <sstream>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "kernel/base/owned_fd.hpp"
+
+namespace lockstep::services {
+
+namespace {
+
+// Each service address has a route with its own metric, so that one can stop without the others.
+// These metrics are high, so that a route which the node gets later takes precedence.
+constexpr std::uint32_t first_service_metric = 0x4c000000;
+constexpr std::uint32_t service_metrics = 0x1000000;
+
+using address_bytes = std::array<std::uint8_t, 16>;
+
+address_bytes network_part(const address_bytes& address, unsigned prefix) {
+    address_bytes made{};
+    for (unsigned bit = 0; bit < prefix; ++bit) {
+        made.at(bit / 8) |= static_cast<std::uint8_t>(address.at(bit / 8) & (0x80U >> bit % 8));
+    }
+    return made;
+}
+
+address_bytes bytes_of(const sockaddr& address) {
+    address_bytes made{};
+    if (address.sa_family == AF_INET) {
+        std::memcpy(made.data(), &reinterpret_cast<const sockaddr_in&>(address).sin_addr,
+                    sizeof(in_addr));
+    } else {
+        std::memcpy(made.data(), &reinterpret_cast<const sockaddr_in6&>(address).sin6_addr,
+                    sizeof(in6_addr));
+    }
+    return made;
+}
+
+} // namespace
+
+std::string interface_of(const service_address& address) {
+    return address_network(address).find_interface();
+}
+
+address_network::address_network(service_address address)
+    : address_(std::move(address)), is_ipv6_(address_.address.find(':') != std::string::npos) {
+    ::inet_pton(is_ipv6_ ? AF_INET6 : AF_INET, address_.address.c_str(), bytes_.data());
+    network_ = network_part(bytes_, address_.prefix);
+}
+
+std::string address_network::find_interface() const {
+    ifaddrs* first = nullptr;
+    if (!address_.interface.empty() || ::getifaddrs(&first) != 0) {
+        return address_.interface;
+    }
+    const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned(first, ::freeifaddrs);
+    std::string label;
+    for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
+        if (each->ifa_addr == nullptr ||
+            each->ifa_addr->sa_family != (is_ipv6_ ? AF_INET6 : AF_INET)) {
+            continue;
+        }
+        const address_bytes its = bytes_of(*each->ifa_addr);
+        if (its == bytes_ || (label.empty() && network_part(its, address_.prefix) == network_)) {
+            label = each->ifa_name;
+        }
+    }
+    return label.substr(0, label.find(':'));
+}
+
+result<> address_network::prepare() const {
+    if (!is_ipv6_) {
+        return promote_secondaries();
+    }
+    return has_route().and_then([this](bool has_one) {
+        return has_one ? result<>() : change_route(RTM_NEWROUTE, NLM_F_CREATE, EEXIST);
+    });
+}
+
+result<> address_network::release() const {
+    return is_ipv6_ ? change_route(RTM_DELROUTE, 0, ESRCH) : result<>();
+}
+
+result<> address_network::promote_secondaries() const {
+    const auto path_for = [](const std::string& interface) {
+        return fmt::format("/proc/sys/net/ipv4/conf/{}/promote_secondaries", interface);
+    };
+    // "eth0:1" is eth0 with a label.
+    const std::string label = find_interface();
+    const std::string path = path_for(label.substr(0, label.find(':')));
+    if (std::ifstream(path).get() == '1' || std::ifstream(path_for("all")).get() == '1') {
+        return {};
+    }
+    const owned_fd setting(::open(path.c_str(), O_WRONLY | O_CLOEXEC));
+    if (!setting.valid() || ::write(setting.get(), "1", 1) != 1) {
+        return fail_errno(errno, "cannot set it to 1", path);
+    }
+    return {};
+}
+
+std::uint32_t address_network::metric() const {
+    std::uint32_t sum = 0;
+    for (const std::uint8_t each : bytes_) {
+        sum = sum * 257 + each;
+    }
+    return first_service_metric + sum % service_metrics;
+}
+
+// Of the node itself, or of this address.
+result<bool> address_network::has_route() const {
+    if (address_.prefix == 128) {
+        return true;
+    }
+    std::ifstream routes("/proc/net/ipv6_route");
+    if (!routes) {
+        return fail_errno(errno, "cannot read the IPv6 routes");
+    }
+    const std::string network =
+        fmt::format("{:02x} {:02x} ", fmt::join(network_, ""), address_.prefix);
+    const std::string interface = find_interface();
+    for (std::string line; std::getline(routes, line);) {
+        if (!line.starts_with(network) || !line.ends_with(" " + interface)) {
+            continue;
+        }
+        std::string source;
+        std::string source_prefix;
+        std::string gateway;
+        std::uint32_t its_metric = 0;
+        std::istringstream(line.substr(network.size())) >> source >> source_prefix >> gateway >>
+            std::hex >> its_metric;
+        if (its_metric < first_service_metric || its_metric == metric()) {
+            return true;
+        }
+    }
+    return false;
+}
+
+result<> address_network::change_route(std::uint16_t type, std::uint16_t flags,
+                                       int harmless_error) const {
+    struct {
+        nlmsghdr header;
+        rtmsg route;
+        rtattr network_header;
+        std::array<std::uint8_t, 16> network;
+        rtattr interface_header;
+        std::uint32_t interface;
+        rtattr metric_header;
+        std::uint32_t metric;
+    } request = {};
+    request.header.nlmsg_len = sizeof request;
+    request.header.nlmsg_type = type;
+    request.header.nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | flags;
+    request.route.rtm_family = AF_INET6;
+    request.route.rtm_dst_len = static_cast<std::uint8_t>(address_.prefix);
+    request.route.rtm_table = RT_TABLE_MAIN;
+    request.route.rtm_protocol = RTPROT_STATIC;
+    request.route.rtm_type = RTN_UNICAST;
+    request.network_header = {RTA_LENGTH(sizeof request.network), RTA_DST};
+    request.network = network_;
+    request.interface_header = {RTA_LENGTH(sizeof request.interface), RTA_OIF};
+    request.interface = ::if_nametoindex(find_interface().c_str());
+    request.metric_header = {RTA_LENGTH(sizeof request.metric), RTA_PRIORITY};
+    request.metric = metric();
+    struct {
+        nlmsghdr header;
+        nlmsgerr result;
+    } answer = {};
+    const owned_fd netlink(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
+    if (!netlink.valid() || ::send(netlink.get(), &request, sizeof request, 0) < 0 ||
+        ::recv(netlink.get(), &answer, sizeof answer, 0) < 0) {
+        answer.result.error = -errno;
+    }
+    if (answer.result.error != 0 && answer.result.error != -harmless_error) {
+        return fail_errno(-answer.result.error,
+                          "cannot change the route to the network of " + address_.address,
+                          find_interface());
+    }
+    return {};
+}
+
+void address_network::announce() const {
+    if (is_ipv6_) {
+        return;
+    }
+    const owned_fd link(::socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    ifreq own = {};
+    const std::string interface = find_interface();
+    interface.copy(own.ifr_name, sizeof own.ifr_name - 1);
+    if (::ioctl(link.get(), SIOCGIFHWADDR, &own) != 0 || own.ifr_hwaddr.sa_family != ARPHRD_ETHER) {
+        return;
+    }
+    ether_arp request = {};
+    request.ea_hdr = {htons(ARPHRD_ETHER), htons(ETHERTYPE_IP), ETH_ALEN, sizeof(in_addr),
+                      htons(ARPOP_REQUEST)};
+    std::memcpy(request.arp_sha, own.ifr_hwaddr.sa_data, ETH_ALEN);
+    std::memcpy(request.arp_spa, bytes_.data(), sizeof(in_addr));
+    std::memcpy(request.arp_tpa, bytes_.data(), sizeof(in_addr));
+    sockaddr_ll everybody = {};
+    everybody.sll_family = AF_PACKET;
+    everybody.sll_protocol = htons(ETHERTYPE_ARP);
+    everybody.sll_ifindex = static_cast<int>(::if_nametoindex(interface.c_str()));
+    everybody.sll_halen = ETH_ALEN;
+    std::memset(everybody.sll_addr, 0xff, ETH_ALEN);
+    ::sendto(link.get(), &request, sizeof request, 0, reinterpret_cast<const sockaddr*>(&everybody),
+             sizeof everybody);
+}
+
+} // namespace lockstep::services

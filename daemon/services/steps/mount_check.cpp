@@ -1,0 +1,50 @@
+#include "daemon/services/steps/mount_check.hpp"
+
+#include <utility>
+
+#include "daemon/services/mounts/unmount_program.hpp"
+#include "daemon/services/steps/mounted.hpp"
+#include "daemon/services/steps/step_program.hpp"
+
+namespace lockstep::services {
+
+mount_check::mount_check(qb_loop_t* loop, const mount_step& mount,
+                         std::function<void(const std::string&)> ended)
+    : loop_(loop), mount_(mount), ended_(std::move(ended)),
+      patience_(loop, [this] { ended_({}); }) {}
+
+void mount_check::run() {
+    if (child_ == nullptr && late_failure_.empty()) {
+        const daemon::program test{{helper_program("lockstep-unmount"),
+                                    has_option(mount_, "ro") ? "reads" : "writes",
+                                    mount_.directory},
+                                   {},
+                                   {}};
+        child_ = std::make_unique<daemon::child_process>(
+            loop_, test, daemon::child_process::hooks{{}, [this](const daemon::child_end& how) {
+                                                          exited(how);
+                                                      }});
+        patience_.set(std::chrono::milliseconds(900));
+        return;
+    }
+    ended_(std::exchange(late_failure_, {}));
+}
+
+void mount_check::cancel() {
+    patience_.cancel();
+    child_.reset();
+    late_failure_.clear();
+}
+
+void mount_check::exited(const daemon::child_end& how) {
+    late_failure_ = how.exit_code == mounts::exit_broken
+                        ? how.complaint.substr(0, how.complaint.find('\n'))
+                        : "";
+    child_.reset();
+    if (patience_.is_set()) {
+        patience_.cancel();
+        ended_(std::exchange(late_failure_, {}));
+    }
+}
+
+} // namespace lockstep::services

@@ -1,0 +1,39 @@
+// Tests whether a mounted file system works. A program does that, because the test may wait for
+// the device.
+//
+// A test that waits is no failure: I/O may be suspended, or the file system frozen. The caller
+// then hears that nothing is wrong, and a failure that comes late is reported by the next run.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <string>
+
+#include "daemon/base/process/child_process.hpp"
+#include "daemon/config/service_settings.hpp"
+
+namespace lockstep::services {
+
+class mount_check {
+public:
+    // `ended` gets the failure, or an empty text.
+    mount_check(qb_loop_t* loop, const mount_step& mount,
+                std::function<void(const std::string&)> ended);
+
+    // `ended` is called within a second, possibly before this returns.
+    void run();
+    // Kills the program, so that it does not keep the mount busy.
+    void cancel();
+
+private:
+    void exited(const daemon::child_end& how);
+
+    qb_loop_t* const loop_;
+    const mount_step& mount_;
+    const std::function<void(const std::string&)> ended_;
+    std::string late_failure_;
+    daemon::loop_timer patience_; // it is set while the caller waits
+    std::unique_ptr<daemon::child_process> child_;
+};
+
+} // namespace lockstep::services

@@ -1,0 +1,84 @@
+// The services of a resource on the node where its device can be written to: started one after the
+// other, watched, and stopped in reverse order.
+//
+// Whatever is asked for, it first finds out by each step's monitor what runs, and goes on from
+// there. So a daemon that was restarted says start() where its node is primary and stop() where it
+// is not: what runs is neither started nor stopped twice.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "daemon/base/loop/timer.hpp"
+#include "daemon/config/service_settings.hpp"
+#include "daemon/services/steps/step_sequence.hpp"
+
+namespace lockstep::services {
+
+struct chain_facts {
+    chain_state state = chain_state::unknown;
+    std::vector<step_facts> steps; // in the order in which they are started
+    std::optional<chain_failure> failure;
+    std::optional<step_sequence::instant> waits_until; // in state waiting
+};
+
+class step_runner;
+
+class service_chain {
+public:
+    using instant = step_sequence::instant;
+
+    // Called by the loop only, never from within start() or stop(). They may call these two, but
+    // not destroy the chain.
+    struct hooks {
+        // All steps run; again when one was restarted.
+        std::function<void()> running;
+        // Nothing runs: the device is free.
+        std::function<void()> stopped;
+        // What runs goes on, and nothing is done until the next start() or stop().
+        std::function<void(const chain_failure&)> failed;
+        // A line for the log.
+        std::function<void(const std::string&)> said;
+    };
+
+    // Without steps it runs as soon as it is started.
+    service_chain(qb_loop_t* loop, std::vector<service_step> steps, hooks calls);
+    // Leaves the services as they are; a start or stop under way is killed.
+    ~service_chain();
+    service_chain(const service_chain&) = delete;
+    service_chain& operator=(const service_chain&) = delete;
+
+    // The device can be written to here. Steps that others reach the resource by, and those after
+    // them, wait until `not_before`. Ends in running or failed. A later call changes that time, and
+    // after a failure tries anew.
+    void start(instant not_before);
+    // Ends in stopped or failed, no later than the limits of all steps together (and a few
+    // seconds for each that can't be killed); a start under way is killed. Where I/O is frozen a
+    // mount can't be stopped: once the device fails what is frozen, another stop() can.
+    void stop();
+    // Neither monitors nor changes the services until the next start() or stop().
+    void pause() { sequence_.pause(); }
+    // See step_sequence.
+    void hold_starts(bool is_held);
+    void restart(std::size_t step);
+
+    chain_facts facts() const;
+
+private:
+    void go_on();
+    void ended(std::size_t step, verb what, const step_end& how);
+    void tell(chain_state now);
+
+    const std::vector<service_step> steps_;
+    const hooks calls_;
+    step_sequence sequence_;
+    std::vector<std::unique_ptr<step_runner>> runners_; // of each step
+    chain_state told_ = chain_state::unknown;
+    bool is_asked_ = false; // start() or stop() has no answer yet
+    daemon::loop_timer next_;
+};
+
+} // namespace lockstep::services

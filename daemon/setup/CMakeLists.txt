@@ -1,7 +1,0 @@
-lockstep_room(daemon/setup
-  SOURCES address_probe.cpp
-          commissioning.cpp disks.cpp interview.cpp network.cpp plan.cpp plan_files.cpp survey.cpp certificates.cpp keys.cpp
-  DEPENDS kernel/base kernel/tls agent/config agent/drbdmeta daemon/doctor agent/status daemon/process
-          daemon/promoter
-  LIBRARIES tl::expected
-  PRIVATE fmt::fmt nlohmann_json::nlohmann_json)

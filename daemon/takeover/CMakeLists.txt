@@ -1,8 +1,0 @@
-lockstep_room(daemon/takeover
-  SOURCES assessment.cpp
-  DEPENDS agent/config agent/drbdsetup daemon/process kernel/base kernel/options kernel/state kernel/control/protocol
-  PRIVATE fmt::fmt)
-
-add_executable(lockstep-takeover main.cpp)
-target_link_libraries(lockstep-takeover PRIVATE daemon_takeover fmt::fmt)
-install(TARGETS lockstep-takeover RUNTIME DESTINATION lib/lockstep)
