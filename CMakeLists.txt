@@ -81,6 +81,7 @@ if(LOCKSTEP_CORE)
   list(FILTER LOCKSTEP_ROOMS EXCLUDE REGEX "^daemon/(pacemaker|cli)/")
   list(APPEND LOCKSTEP_ROOMS daemon/cli/lockstep)
 endif()
+file(REMOVE ${CMAKE_BINARY_DIR}/daemon/lockstepd) # in a build of 0.3.0 that is the program, not a folder
 foreach(room IN LISTS LOCKSTEP_ROOMS)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${room}/CMakeLists.txt)
     block()

@@ -123,6 +123,11 @@ cluster_status::resource resource_of(const json& from, const node_names& names) 
         resource.replicas.back().unexamined = each.value("unexamined", "");
         resource.replicas.back().quorum = each.value("quorum", quorum_outlook{});
         resource.replicas.back().is_in_doubt = each.value("in-doubt", false);
+        // A lockstepd of release 0.3.0 gives only the sentence.
+        cluster_status::replica& made = resource.replicas.back();
+        const bool names_start = made.trouble.find("could not be started") != std::string::npos;
+        made.trouble_kind = each.value("trouble-kind", names_start ? "start-failed" : "");
+        made.was_forced = each.value("forced", made.trouble.starts_with("demoted by force"));
         if (each.contains("resync-percent")) {
             resource.replicas.back().resync_percent = static_cast<unsigned>(
                 std::clamp(each.at("resync-percent").get<double>(), 0.0, 100.0));

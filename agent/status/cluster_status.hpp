@@ -48,7 +48,9 @@ struct cluster_status {
         std::optional<unsigned> resync_percent{};
         std::string unexamined{}; // of a Primary: why it cannot say yet what its service does
         quorum_outlook quorum{};
-        bool is_in_doubt = false; // its trouble is a failure of the services, which a start ends
+        bool is_in_doubt = false;   // its trouble is a failure of the services, which a start ends
+        std::string trouble_kind{}; // one of the words that lockstep(8) lists
+        bool was_forced = false;    // its engine has just been demoted by force
     };
     struct record {
         std::string primary; // empty: none

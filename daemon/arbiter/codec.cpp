@@ -227,10 +227,6 @@ void names(reader& from, std::vector<std::string>& value) {
     from.list([&] { from.text(value.emplace_back()); });
 }
 
-std::size_t trouble_bytes_max(std::uint8_t format) {
-    return format < codec_format_of_reasons ? name_bytes_max : reason_bytes_max;
-}
-
 // The last clause is often a command, which must not be shown in part.
 std::string shortened(const std::string& text, std::size_t bytes_max) {
     constexpr std::string_view more = " ...";
@@ -241,6 +237,69 @@ std::string shortened(const std::string& text, std::size_t bytes_max) {
     const std::size_t clause = text.rfind("; ", room);
     const std::size_t end = clause != std::string::npos ? clause : text.rfind(' ', room);
     return text.substr(0, std::min(end, room)).append(more);
+}
+
+// Before codec_format_of_reasons a trouble is a sentence, and these ones have a meaning.
+constexpr std::array<std::pair<trouble::kind, std::string_view>, 2> released_troubles = {
+    {{trouble::kind::excluded, "lockstep.conf excludes this node"},
+     {trouble::kind::distant_copy, "it is a distant copy, which only lockstep takeover promotes"}}};
+constexpr std::array<std::string_view, 3> released_forces = {
+    "", "demoted by force after a sync: ", "demoted by force without a complete sync: "};
+
+std::string released_text(const trouble& value) {
+    std::string text = value.text_of_cause();
+    for (const auto& [what, sentence] : released_troubles) {
+        text = value.what == what ? sentence : text;
+    }
+    return text.insert(0, released_forces.at(static_cast<std::size_t>(value.forced)));
+}
+
+trouble released_trouble(std::string text) {
+    trouble made;
+    for (std::size_t at = 1; at < released_forces.size(); ++at) {
+        if (made.forced == trouble::force::none && text.starts_with(released_forces.at(at))) {
+            made.forced = static_cast<trouble::force>(at);
+            text.erase(0, released_forces.at(at).size());
+        }
+    }
+    for (const auto& [what, sentence] : released_troubles) {
+        if (text == sentence) {
+            return {what, {}, {}, made.forced};
+        }
+    }
+    made.what = text.empty() ? trouble::kind::none : trouble::kind::other;
+    made.detail = std::move(text);
+    return made;
+}
+
+void trouble_fields(writer& to, const trouble& value, std::uint8_t format) {
+    if (format < codec_format_of_reasons) {
+        to.text(shortened(released_text(value), name_bytes_max));
+        return;
+    }
+    to.number(static_cast<std::uint8_t>(value.what));
+    to.number(static_cast<std::uint8_t>(value.forced));
+    to.text(shortened(value.subject, reason_bytes_max));
+    to.text(shortened(value.detail, reason_bytes_max));
+}
+void trouble_fields(reader& from, trouble& value, std::uint8_t format) {
+    if (format < codec_format_of_reasons) {
+        std::string text;
+        from.text(text, name_bytes_max);
+        value = released_trouble(std::move(text));
+        return;
+    }
+    std::uint8_t what = 0;
+    std::uint8_t forced = 0;
+    from.number(what);
+    from.number(forced);
+    from.text(value.subject, reason_bytes_max);
+    from.text(value.detail, reason_bytes_max);
+    value.what = static_cast<trouble::kind>(what);
+    value.forced = static_cast<trouble::force>(forced);
+    if (value.what > last_trouble || value.forced > trouble::force::without_sync) {
+        from.refuse();
+    }
 }
 
 template <class Codec, class Entry>
@@ -274,7 +333,7 @@ void reports(writer& to, const std::vector<report::entry>& value, std::uint8_t f
     to.list(value, [&](const report::entry& each) {
         report_fields(to, each);
         to.number(static_cast<std::uint8_t>(each.services));
-        to.text(shortened(each.trouble, trouble_bytes_max(format)));
+        trouble_fields(to, each.trouble, format);
         rule_fields(to, each, format);
     });
 }
@@ -285,7 +344,7 @@ void reports(reader& from, std::vector<report::entry>& value, std::uint8_t forma
         std::uint8_t services = 0;
         from.number(services);
         each.services = static_cast<report::service_state>(services);
-        from.text(each.trouble, trouble_bytes_max(format));
+        trouble_fields(from, each.trouble, format);
         rule_fields(from, each, format);
         if (each.services > report::service_state::failed) {
             from.refuse();

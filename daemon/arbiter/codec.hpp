@@ -29,7 +29,7 @@ constexpr std::uint8_t codec_format_of_quorum_device = 4;
 // It also adds the rules in reports, the change set_configuration, and the messages for
 // notifications, restarts and the distribution of files.
 constexpr std::uint8_t codec_format_of_relations = 4;
-// It adds long reasons and pauses in reports, and create_resource::resets_wishes.
+// It adds the kinds of trouble and the pauses to reports, and create_resource::resets_wishes.
 constexpr std::uint8_t codec_format_of_reasons = 5;
 constexpr std::uint8_t state_format(std::uint8_t of_group = codec_format) {
     return of_group <= codec_format_of_reasons ? 1 : of_group;
@@ -37,7 +37,7 @@ constexpr std::uint8_t state_format(std::uint8_t of_group = codec_format) {
 // Names of resources, as drbd.conf allows them, and lists: more is not believed.
 constexpr std::size_t name_bytes_max = 127;
 constexpr std::size_t entries_max = 10'000;
-// A longer trouble in a report loses its last clauses; in older formats one over name_bytes_max.
+// A longer text of a trouble loses its last clauses; in older formats one over name_bytes_max.
 constexpr std::size_t reason_bytes_max = 1000;
 
 // `format`: one that all who are to read it know; see ledger::format().

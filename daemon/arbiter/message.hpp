@@ -10,6 +10,7 @@
 
 #include "daemon/arbiter/change.hpp"
 #include "daemon/arbiter/record.hpp"
+#include "daemon/arbiter/trouble.hpp"
 
 namespace lockstep::arbiter {
 
@@ -115,7 +116,7 @@ struct report {
         bool able = false;      // to be primary and run the services, as far as this node knows
         std::uint32_t rank = 0; // the node with the lowest is the best place
         service_state services = service_state::none;
-        std::string trouble;    // why it is not able, or else a warning; may be empty
+        lockstep::arbiter::trouble trouble; // why it is not able, or else a warning
         bool is_pinned = false; // the sender has cancelled a move, and keeps the resource
         placement_rules rules{};
         // The number of the failure after which the sender waits for its next attempt; 0: none.

@@ -213,7 +213,8 @@ std::string apply_commands::findings_text(const attempt& it) const {
         }
     }
     const auto was_excluded = [this](const std::string& resource, node_id node) {
-        return resources_.node().reports.of(resource).at(node).trouble == excluded_words;
+        return resources_.node().reports.of(resource).at(node).trouble.what ==
+               arbiter::trouble::kind::excluded;
     };
     if (const auto wanted = policies_in(it.version)) {
         for (const planned_change& each :

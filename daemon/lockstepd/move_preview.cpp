@@ -11,7 +11,7 @@ static bool has_only_copy(const placement::resource_input& resource, node_id nod
                           const local_resources& resources) {
     const auto local = resources.all().find(resource.name);
     return resource.record.in_sync == node_set{node} &&
-           (local == resources.all().end() || local->second->hosts_with_disks().size() > 1);
+           (local == resources.all().end() || local->second->terms().hosts_with_disks().size() > 1);
 }
 
 std::string preview_text(const move_preview& what, const local_resources& resources,

@@ -57,9 +57,15 @@ void add_placement_warnings(const local_resource& resource, const cluster_placem
     if (!resource.is_serving()) {
         return;
     }
-    if (const std::string cancelled = resource.cancelled_move(); !cancelled.empty()) {
-        into.push_back({"service", resource.name(), cancelled,
-                        "Correct the cause, then repeat lockstep evict or standby", degraded});
+    if (const planned_move* const move = resource.cancelled_move()) {
+        into.push_back({"service",
+                        resource.name(),
+                        move->cancellation(),
+                        "Correct the cause, then repeat lockstep evict or standby",
+                        degraded,
+                        {},
+                        supervision::fault_cause::move_cancelled,
+                        move->cancellations()});
     }
     if (const std::string& rival = resource.decision().shares_node; !rival.empty()) {
         into.push_back(
@@ -240,7 +246,7 @@ std::set<std::string> node_supervisor::disks_that_hang_elsewhere() const {
             continue;
         }
         for (const supervision::fault& each : health.faults) {
-            if (each.part == "disk" && each.text.ends_with(supervision::hung_disk_words)) {
+            if (each.cause == supervision::fault_cause::disk_hangs) {
                 resources.insert(each.resource);
             }
         }
@@ -331,7 +337,7 @@ std::string node_supervisor::question_for_pacemaker() const {
     for (const auto& [name, resource] : use_.resources.all()) {
         if (resource->is_pacemakers()) {
             lines += "resource " + name;
-            for (const node_id each : resource->hosts_with_disks()) {
+            for (const node_id each : resource->terms().hosts_with_disks()) {
                 lines += " " + use_.cluster.name_of(each);
             }
             lines += "\n";
@@ -520,7 +526,7 @@ node_health node_supervisor::own_health() const {
         if (auto quorum = quorum_of(*resource); quorum != status::quorum_outlook{}) {
             own.quorums[name] = std::move(quorum);
         }
-        if (!resource->doubt().empty()) {
+        if (resource->doubt()) {
             own.doubts.insert(name);
         }
     }

@@ -124,10 +124,11 @@ void notifier::watch_services() {
             continue;
         }
         failures_seen& seen = failures_[name];
-        if (std::exchange(seen.failure, resource->failure()) != seen.failure &&
-            !seen.failure.empty()) {
+        if (std::exchange(seen.failure, resource->pause().cause().what) != seen.failure &&
+            resource->pause().cause()) {
             post({0, "service-failed", name, "the service has failed on " + here,
-                  seen.failure + ". It moves if another node can run it."});
+                  resource->pause().cause().text_of_cause() +
+                      ". It moves if another node can run it."});
         }
         const auto steps = resource->services().steps;
         seen.restarts.resize(steps.size());

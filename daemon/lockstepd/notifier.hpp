@@ -41,7 +41,7 @@ private:
         std::size_t running = 0;
     };
     struct failures_seen {
-        std::string failure;
+        arbiter::trouble::kind failure = arbiter::trouble::kind::none;
         std::vector<unsigned> restarts; // of each step
     };
 

@@ -59,8 +59,8 @@ node_namer placement_commands::namer() const {
 result<planned_eviction> placement_commands::eviction_of(const std::string& resource,
                                                          std::optional<node_id> to) const {
     return plan_eviction(resources_.node().plan.input(), resource, to, namer(), [&](node_id node) {
-        const std::string& trouble = resources_.node().reports.of(resource).at(node).trouble;
-        return trouble.empty() ? "not eligible, or about to leave" : trouble;
+        const auto& trouble = resources_.node().reports.of(resource).at(node).trouble;
+        return trouble ? trouble.text() : "not eligible, or about to leave";
     });
 }
 
@@ -244,15 +244,15 @@ void placement_commands::order_standby(client_number who, node_id node, bool sta
 std::function<std::string()> placement_commands::cancelled_moves_on(node_id node,
                                                                     const std::string& resource) {
     const auto cancellations = [this, node, resource] {
-        std::map<std::string, std::string> found;
+        std::map<std::string, supervision::fault> found;
         const auto health = supervisor_.health().find(node);
         if (health == supervisor_.health().end()) {
             return found;
         }
         for (const supervision::fault& each : health->second.faults) {
-            if (each.text.starts_with(move_cancelled_words) &&
+            if (each.cause == supervision::fault_cause::move_cancelled &&
                 (resource.empty() || each.resource == resource)) {
-                found[each.resource] = each.text;
+                found[each.resource] = each;
             }
         }
         return found;
@@ -266,11 +266,11 @@ std::function<std::string()> placement_commands::cancelled_moves_on(node_id node
                 continue;
             }
             if (!present.contains(name) ||
-                (old.contains(name) && old.at(name) == present.at(name))) {
+                (old.contains(name) && old.at(name).serial == present.at(name).serial)) {
                 return std::string();
             }
             text += fmt::format("{}resource {} on {}: {}", text.empty() ? "" : "\n", name,
-                                env_.cluster.name_of(node), present.at(name));
+                                env_.cluster.name_of(node), present.at(name).text);
         }
         return text;
     };

@@ -97,7 +97,7 @@ void remote_orders::retry_everywhere(client_number who, const std::string& resou
             if (before.contains(node) && before.at(node).pause == said.pause) {
                 return std::string(); // that attempt has not ended
             }
-            text += fmt::format("\n  on {}, {}", env_.cluster.name_of(node), said.trouble);
+            text += fmt::format("\n  on {}, {}", env_.cluster.name_of(node), said.trouble.text());
         }
         return awaits_attempt(all.of(resource))
                    ? fmt::format("the restart of {} failed:{}", resource, text)

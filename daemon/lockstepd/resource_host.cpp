@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "daemon/lockstepd/log.hpp"
+#include "daemon/resource/resource_report.hpp"
 #include "daemon/services/steps/device_sync.hpp"
 
 namespace lockstep::daemon {
@@ -65,7 +66,7 @@ engines::command_settings resource_host::command_settings() {
     // Its successor may be Primary by the time that the command runs, and must stay connected.
     made.primary_peer_of = [this](const std::string& name) {
         const local_resource* const served = resources_.find(name);
-        return calls_.primary_peer_of(name, served != nullptr ? served->unreachable_hosts() : 0);
+        return calls_.primary_peer_of(name, served != nullptr ? unreachable_hosts(*served) : 0);
     };
     return made;
 }

@@ -8,6 +8,7 @@
 #include "agent/status/forecast_json.hpp"
 #include "agent/status/mesh_json.hpp"
 #include "daemon/lockstepd/log.hpp"
+#include "daemon/resource/resource_report.hpp"
 
 namespace lockstep::daemon {
 
@@ -90,16 +91,19 @@ json nodes_of(const status_sources& from, const std::string& resource,
     json all = json::array();
     for (const auto& [node, reported] : reports) {
         const auto* const outlook = outlook_on(from, node, resource);
-        all.emplace_back(object{{"id", node},
-                                {"name", from.cluster.name_of(node)},
-                                {"checked", outlook != nullptr && outlook->is_checked},
-                                {"running", reported.running},
-                                {"primary", reported.primary},
-                                {"up-to-date", reported.up_to_date},
-                                {"connected", reported.connected},
-                                {"able", reported.able},
-                                {"services", word(reported.services)},
-                                {"trouble", reported.trouble}});
+        all.emplace_back(
+            object{{"id", node},
+                   {"name", from.cluster.name_of(node)},
+                   {"checked", outlook != nullptr && outlook->is_checked},
+                   {"running", reported.running},
+                   {"primary", reported.primary},
+                   {"up-to-date", reported.up_to_date},
+                   {"connected", reported.connected},
+                   {"able", reported.able},
+                   {"services", word(reported.services)},
+                   {"trouble", reported.trouble.text()},
+                   {"trouble-kind", reported.trouble.word()},
+                   {"forced", reported.trouble.forced != arbiter::trouble::force::none}});
         if (reported.primary) {
             all.back()["unexamined"] = unexamined_on(from, node, resource);
         }
@@ -201,7 +205,7 @@ json resource_of(const status_sources& from, const std::string& name) {
     entry["promotion"] = name_of(known.by);
     entry["protects"] = known.protects && !known.two_primaries;
     if (here.is_mesh()) {
-        entry["has-all-hosts"] = here.has_all_hosts();
+        entry["has-all-hosts"] = has_all_hosts(here);
     }
     entry["waits-for"] = why.word;
     entry["explanation"] = why.why;

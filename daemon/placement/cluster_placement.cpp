@@ -38,8 +38,7 @@ cluster_placement::input_of(const std::string& name, const arbiter::resource_rec
     made.replicas.reserve(reports_.of(name).size());
     for (const auto& [node, said] : reports_.of(name)) {
         made.replicas.push_back({node, said.able, said.rank, said.primary, said.services,
-                                 said.able && !said.primary && !said.trouble.empty(),
-                                 said.is_pinned});
+                                 said.able && !said.primary && said.trouble, said.is_pinned});
         made.rules.is_automatic |= said.rules.is_automatic;
         made.rules.moves_back |= said.rules.moves_back;
         made.rules.is_spread |= said.rules.is_spread;
@@ -59,7 +58,7 @@ bool cluster_placement::is_partly_started(const placement::resource_input& resou
     const auto is_starting = [&](arbiter::node_id node) {
         const auto its = said.find(node);
         return input_.members.contains(node) &&
-               (its == said.end() || (!its->second.able && its->second.trouble.empty()));
+               (its == said.end() || (!its->second.able && !its->second.trouble));
     };
     return resource.rules.is_spread && resource.is_placed() &&
            !input_.members.contains(resource.record.primary.value_or(0)) &&

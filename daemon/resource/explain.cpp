@@ -166,10 +166,10 @@ std::string choice(const known_of_resource& known) {
                        group.empty() ? "" : " with the group of " + group);
 }
 
-std::string_view trouble_of(const known_of_resource& known, node_id node,
-                            const arbiter::report::entry& said) {
-    return !said.trouble.empty() ? std::string_view(said.trouble)
-           : !said.running       ? "no engine runs"
+std::string trouble_of(const known_of_resource& known, node_id node,
+                       const arbiter::report::entry& said) {
+    return said.trouble    ? said.trouble.text()
+           : !said.running ? "no engine runs"
            : known.record != nullptr && !known.record->in_sync.contains(node)
                ? "its data lacks acknowledged writes"
            : !said.up_to_date ? "its disk is not UpToDate"

@@ -54,7 +54,7 @@ void local_relations::follow(const local_resource& resource) {
         }
     }
     const visible_state now{resource.wants_services(), resource.holds_services(), resource.runs(),
-                            !resource.stop_failure().empty()};
+                            resource.stop_failure().has_value()};
     if (std::exchange(its.seen, now) != now) {
         look_at(its.dependents);
         look_at(its.predecessors);
@@ -106,8 +106,7 @@ const local_resource* local_relations::stops_first(const local_resource& resourc
         const local_resource& other = *find(name);
         const bool is_bound = std::ranges::count(other.terms().policy.with, resource.name()) != 0;
         if (plan_.follows_relations() && other.holds_services() &&
-            (is_bound || other.is_to_stop()) &&
-            (found == nullptr || !other.stop_failure().empty())) {
+            (is_bound || other.is_to_stop()) && (found == nullptr || other.stop_failure())) {
             found = &other;
         }
     }

@@ -1,14 +1,15 @@
 #include "daemon/resource/local_resource.hpp"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "daemon/base/process/printable.hpp"
 #include "daemon/resource/address_wait.hpp"
 #include "daemon/resource/explain.hpp"
 #include "daemon/resource/unreachable_primary.hpp"
+#include "kernel/base/check.hpp"
 
 namespace lockstep::daemon {
 
@@ -16,9 +17,9 @@ namespace {
 
 using arbiter::instant;
 using arbiter::never;
-using arbiter::report;
 using services::chain_state;
 using std::chrono::nanoseconds;
+using trouble_kind = arbiter::trouble::kind;
 
 constexpr instant second = 1'000'000'000;
 // The survivors of a Primary compare its last writes. For so long the best place stays the best.
@@ -51,7 +52,9 @@ void local_resource::configure(resource_terms terms) {
     }
     node_.arbiter.serve(terms_.arbitration);
     if (was_mesh != is_mesh() && engine_) {
-        duty_.want_primary = false; // its arbiter is a new one
+        if (state_.goal() == resource_goal::promote) {
+            take(resource_event::idle); // its arbiter is a new one
+        }
         node_.arbiter.engine(name(), *engine_);
     }
     services_.configure(terms_.policy.services);
@@ -68,8 +71,6 @@ void local_resource::configure_devices(const node_set& fenceable) {
     }
 }
 
-// --- what is known ---
-
 const arbiter::resource_record* local_resource::record() const {
     return node_.arbiter.book().committed_resource(name());
 }
@@ -85,22 +86,19 @@ bool local_resource::is_primary() const {
     return is_promoted() && recorded != nullptr && recorded->primary == node_.self;
 }
 
-bool local_resource::has_all_hosts() const {
-    return engine_ && (engine_->up_to_date || !terms_.has_disk) &&
-           std::ranges::all_of(terms_.arbitration.mesh, [this](const arbiter::mesh_host& each) {
-               return ((each.has_disk && !each.is_distant ? engine_->mesh.up_to_date
-                                                          : engine_->mesh.connected) &
-                       each.bit) != 0;
-           });
+arbiter::trouble local_resource::trouble() const {
+    return probed_.obstacle.empty()
+               ? pause_.cause()
+               : arbiter::trouble{trouble_kind::other, {}, probed_.obstacle, pause_.cause().forced};
 }
 
-std::string local_resource::doubt() const {
+arbiter::trouble local_resource::doubt() const {
     const auto found = node_.doubts.find(name());
     return found != node_.doubts.end() &&
                    std::ranges::count(terms_.policy.services, found->second.step,
                                       &services::service_step::name) != 0
-               ? found->second.text()
-               : "";
+               ? found->second.as_trouble()
+               : arbiter::trouble{};
 }
 
 // A shutdown ends what is left of a failed stop, so the node neither waits nor asks to be fenced.
@@ -114,26 +112,9 @@ bool local_resource::has_left() const {
     return is_free() && !(engine_ && engine_->connected);
 }
 
-// The node that is to be primary instead of this one is it, or there is none. If all nodes shut
-// down together, the Primary needs its peers until its services have stopped.
-bool local_resource::is_taken_over() const {
-    const auto& all = node_.reports.of(name());
-    if (std::ranges::any_of(all, [this](const auto& each) {
-            return each.first != node_.self && each.second.primary && !each.second.able;
-        })) {
-        return false;
-    }
-    const auto successor = chosen().node;
-    if (!successor || *successor == node_.self) {
-        return true;
-    }
-    const auto reported = all.find(*successor);
-    return reported == all.end() || reported->second.primary;
-}
-
 // Pacemaker alone moves its resources, also away from a node that leaves.
 departure local_resource::leaving() const {
-    const bool takes_nothing = is_excluded() || (node_.is_shutting_down && !duty_.serve);
+    const bool takes_nothing = is_excluded() || (node_.is_shutting_down && !is_to_serve());
     return is_pacemakers()                                     ? departure::none
            : node_.leaving == departure::none && takes_nothing ? departure::standby
                                                                : node_.leaving;
@@ -145,58 +126,27 @@ bool local_resource::is_able() const {
     const bool has_data =
         engine_ && (engine_->primary || engine_->up_to_date || reconciled_by_ != never ||
                     (resource != nullptr && resource->may_follow_peer()));
-    return has_data && engine_->running && !engine_->lacks_quorum && trouble().empty() &&
+    return has_data && engine_->running && !engine_->lacks_quorum && !trouble() &&
            (leaving() == departure::none || is_kept()) &&
            (engine_->primary ||
             !(node_.is_behind() || terms_.is_distant || engine_->may_lack_writes));
 }
 
-report::entry local_resource::report() const {
-    report::entry entry;
-    entry.resource = name();
-    if (engine_) {
-        entry.running = engine_->running;
-        entry.primary = is_promoted();
-        entry.up_to_date = engine_->up_to_date;
-        entry.connected = engine_->connected;
-    }
-    entry.able = is_able();
-    entry.rank = terms_.policy.rank_of(node_.name);
-    entry.rules = terms_.rules();
-    entry.is_pinned = move_.is_cancelled() && !decision().group.empty();
-    entry.pause = again_at_ != never ? backoff_.pauses() : 0;
-    entry.services = services_.reported_state();
-    if (probed_.maintenance && duty_.serve && entry.services != report::service_state::none) {
-        entry.services = report::service_state::running; // for all that other nodes may assume
-    }
-    entry.trouble = entry.able ? doubt() : forced_ + trouble();
-    if (entry.able && engine_->has_differences) {
-        entry.trouble = "some blocks differ from a peer's; run lockstep scrub on the Primary";
-    }
-    if (!entry.able && entry.trouble.empty()) {
-        entry.trouble = is_excluded()       ? excluded_words
-                        : node_.is_behind() ? behind_words
-                                            : terms_.data_obstacle(engine_);
-    } else if (const std::string other = duty_.serve && !runs() ? awaited() : "";
-               entry.able && !other.empty()) {
-        entry.trouble = "it waits for resource " + other;
-    }
-    return entry;
-}
-
-// --- what happens ---
+// --- events ---
 
 void local_resource::engine(const arbiter::engine_facts& reported) {
     const arbiter::engine_facts now = terms_.without_incomplete_data(reported);
     node_.arbiter.engine(name(), now);
     driver_.disk_changed(now.up_to_date);
     if (is_mesh() && engine_ && engine_->up_to_date && !now.up_to_date) {
-        wake_at(reconciled_by_, node_.ports.now() + reconciled_within);
+        reconciled_by_ = node_.ports.now() + reconciled_within;
     }
     if (now.primary && !is_serving()) {
         promoted_at_ = node_.ports.now();
     }
-    demotion_shows_by_ = now.primary ? demotion_shows_by_ : 0;
+    if (!now.primary) {
+        take(resource_event::secondary);
+    }
     has_seen_primary_ |= now.primary || now.peer_primary;
     engine_ = now;
     if (is_mesh()) {
@@ -235,42 +185,55 @@ void local_resource::promotion_ended(const engines::command_end& how) {
         failed_promotions_ = 0;
         look();
     } else if (++failed_promotions_ % promotions_tried == 0 && is_automatic()) {
-        backoff_.reset(); // a retry disturbs nobody, and this may be the only eligible node
-        try_again_later(fmt::format("the engine was not promoted: {}", how.complaint));
+        pause_.forget_failures(); // a retry disturbs nobody, and this may be the only eligible node
+        pause_for({trouble_kind::promotion_failed, {}, how.complaint});
     }
 }
 
-void local_resource::wake_at(instant& alarm, instant when) {
-    alarm = when;
-    node_.ports.wake_resources_at(when);
-}
-
+// The second list has the times that look() merely compares with the clock.
 instant local_resource::wakes() const {
-    return std::min({again_at_, patient_until_, departure_.wakes(), driver_.wakes(), reconciled_by_,
-                     hesitation_alarm_, demote_again_at_});
+    instant next = std::min({pause_.until(), state_.time_limit(), driver_.wakes(), reconciled_by_});
+    for (const instant each :
+         {goal_waits_until_, departure_.deadline(),
+          node_.majority_lost ? *node_.majority_lost + majority_patience : 0}) {
+        next = each > changed_at_ ? std::min(next, each) : next;
+    }
+    return next;
 }
 
 void local_resource::timer() {
-    const auto is_due = [now = node_.ports.now()](instant& alarm) {
-        return take_if_due(alarm, now);
-    };
+    const instant now = node_.ports.now();
     driver_.timer();
-    if (is_due(again_at_)) {
-        if (is_giving_up()) {
-            wake_at(again_at_, node_.ports.now() + failure_backoff::first_pause);
-        } else {
-            could_not_step_down_ = false;
-            trouble_.clear();
-            forced_.clear();
-            services_.repeat();
-        }
+    if (pause_.until() <= now && is_giving_up()) {
+        pause_.extend(now);
+    } else if (pause_.until() <= now) {
+        pause_.end();
+        take(resource_event::retry);
+        services_.repeat();
     }
-    is_due(demote_again_at_);
-    departure_.timer(node_.ports.now());
-    is_due(patient_until_);
-    is_due(reconciled_by_);
-    is_due(hesitation_alarm_);
+    if (state_.time_limit() <= now) {
+        take(resource_event::due);
+    }
+    take_if_due(reconciled_by_, now);
     look();
+}
+
+// --- the state ---
+
+void local_resource::take(resource_event event) {
+    const auto next = state_.after(event, node_.ports.now());
+    LOCKSTEP_CHECK(next.has_value());
+    state_ = next.value_or(state_);
+}
+
+void local_resource::check_invariants() const {
+    LOCKSTEP_CHECK(!state_.is<resource_states::unknown>());
+    LOCKSTEP_CHECK(is_serving() || !(is_to_serve() || must_step_down()));
+    LOCKSTEP_CHECK(!wants_services() || state_.is<resource_states::serving>());
+    LOCKSTEP_CHECK(!waits_for_dependents() || is_to_serve() || must_step_down());
+    LOCKSTEP_CHECK(!services_.was_told_to_run() || services_goal_ != services_goal::stop);
+    LOCKSTEP_CHECK(!state_.is<resource_states::blocked>() || pause_.is_on());
+    LOCKSTEP_CHECK(escalated_ == escalation::none || !(is_to_serve() || is_free()));
 }
 
 placement::local_situation local_resource::situation() const {
@@ -293,8 +256,8 @@ placement::local_situation local_resource::situation() const {
     now.leaves = leaving() == departure::leaves;
     const auto* const role = node_.arbiter.resource(name());
     now.resigns = role != nullptr && role->resigns_by_hand() && (now.holds || !now.decided);
-    now.was_wanted = duty_.want_primary;
-    now.was_served = duty_.serve;
+    now.was_wanted = state_.goal() == resource_goal::promote;
+    now.was_served = is_to_serve();
     return now;
 }
 
@@ -312,77 +275,78 @@ void local_resource::note_unreachable_primary() {
 
 // Two decisions must hold for a while before this node acts on them. Nodes lose and regain the
 // quorum at slightly different times, and after a total outage they do not all start together.
-placement::duty local_resource::with_patience(placement::duty due,
-                                              const placement::local_situation& now) {
+resource_goal local_resource::with_patience(resource_goal due,
+                                            const placement::local_situation& now) {
     // Once the quorum is back, the choice lags until this node's own report has been delivered.
-    const bool has_regained_it = hesitant_until_ != never && is_able();
+    const bool has_regained_it = goal_waits_until_ != never && is_able();
     const bool may_regain_quorum =
         now.engine_primary && (engine_->lacks_quorum || has_regained_it) && !now.asked_to_demote &&
         now.chosen.because == placement::rule::failed;
-    const bool awaits_preferred = due.want_primary && !has_seen_primary_ && !now.asked_to_promote &&
-                                  now.chosen.because != placement::rule::moved &&
-                                  node_.last_record(name()) != nullptr &&
-                                  node_.may_await_better_node(terms_, *node_.last_record(name()));
+    const bool awaits_preferred =
+        due == resource_goal::promote && !has_seen_primary_ && !now.asked_to_promote &&
+        now.chosen.because != placement::rule::moved && node_.last_record(name()) != nullptr &&
+        node_.may_await_better_node(terms_, *node_.last_record(name()));
     if (!may_regain_quorum && !awaits_preferred) {
-        hesitant_until_ = never;
+        goal_waits_until_ = never;
         return due;
     }
-    if (hesitant_until_ == never) {
-        hesitant_until_ =
+    if (goal_waits_until_ == never) {
+        goal_waits_until_ =
             node_.ports.now() + (awaits_preferred ? preferred_starts_within : majority_patience);
-        wake_at(hesitation_alarm_, hesitant_until_);
     }
-    return node_.ports.now() < hesitant_until_ ? placement::duty{.serve = duty_.serve} : due;
+    const resource_goal meanwhile = is_to_serve() ? resource_goal::serve : resource_goal::idle;
+    return node_.ports.now() < goal_waits_until_ ? meanwhile : due;
+}
+
+void local_resource::follow_goal(resource_goal next, bool was_asked) {
+    const bool wants_role = next == resource_goal::promote;
+    if (wants_role != (state_.goal() == resource_goal::promote)) {
+        node_.ports.note(fmt::format("resource {}: {}", name(),
+                                     wants_role     ? why_promoting(decision(), was_asked)
+                                     : is_primary() ? "this node is primary"
+                                                    : "the promotion of this node is cancelled"));
+        node_.arbiter.want_primary(name(), wants_role, was_asked);
+    }
+    const bool was_blocked = state_.is<resource_states::blocked>();
+    take(static_cast<resource_event>(next));
+    if (was_blocked && !must_step_down() &&
+        pause_.cause().forced == arbiter::trouble::force::none) {
+        pause_.end(); // it may stay what it is
+    }
 }
 
 void local_resource::look() {
     changed_at_ = node_.ports.now();
-    if (!engine_) {
-        return; // nothing was heard of it yet
-    }
-    if (gives_up_stop()) {
+    if (!engine_ || gives_up_stop()) {
         return;
     }
     note_unreachable_primary();
     follow_planned_move();
     const placement::local_situation now = situation();
-    const placement::duty next = with_patience(placement::duty_of(now), now);
-    if (next.want_primary != duty_.want_primary) {
-        node_.ports.note(fmt::format("resource {}: {}", name(),
-                                     next.want_primary
-                                         ? why_promoting(decision(), now.asked_to_promote)
-                                     : is_primary() ? "this node is primary"
-                                                    : "the promotion of this node is cancelled"));
-        node_.arbiter.want_primary(name(), next.want_primary, now.asked_to_promote);
-    }
-    duty_ = next;
+    follow_goal(with_patience(goal_of(placement::duty_of(now)), now), now.asked_to_promote);
     serve();
-    if (next.serve || is_free()) {
-        has_served_ = next.serve;
+    if (is_to_serve() || is_free()) {
+        has_served_ = is_to_serve();
         escalated_ = escalation::none;
-    }
-    if (!next.demote && std::exchange(could_not_step_down_, false) && forced_.empty()) {
-        trouble_.clear(); // it may stay what it is
-        again_at_ = never;
     }
     const bool is_frozen =
         engine_->lacks_quorum || (!now.majority && !is_mesh() && !engine_->suspended.empty());
-    if (next.demote && is_frozen) {
+    if (must_step_down() && is_frozen) {
         node_.arbiter.abandon(name()); // services that wait for the device would never stop
-    } else if (next.demote && !could_not_step_down_ && demote_again_at_ == never &&
-               !waits_for_dependents_ && is_free_of_services()) {
+    } else if (state_.is<resource_states::stopping>() && !waits_for_dependents() &&
+               is_free_of_services()) {
         step_down();
     }
-    if (node_.majority_lost && now.majority) {
-        wake_at(patient_until_, *node_.majority_lost + majority_patience);
-    } else if (!now.majority && !now.engine_connected && now.engine_primary &&
-               (terms_.policy.fail_without_quorum || (engine_->superseded && is_automatic()))) {
+    if (!now.majority && !now.engine_connected && now.engine_primary &&
+        (terms_.policy.fail_without_quorum || (engine_->superseded && is_automatic()))) {
         node_.arbiter.abandon(name());
     }
     if (leaving() == departure::leaves && is_free() &&
-        departure_.is_due(is_taken_over(), node_.ports)) {
+        departure_.is_due(node_.self, chosen(), node_.reports.of(name()), changed_at_)) {
         node_.arbiter.part(name(), true);
     }
+    check_invariants();
+    node_.ports.wake_resources_at(wakes());
     node_.ports.changed();
     node_.relations.follow(*this);
 }
@@ -391,39 +355,46 @@ void local_resource::look() {
 
 // Until a new daemon has heard of the engine, the services may still run.
 bool local_resource::holds_services() const {
-    return !engine_ || waits_for_dependents_ || services_.was_told_to_run() ||
+    return !engine_ || waits_for_dependents() || services_.was_told_to_run() ||
            (is_serving() && !services_.is_free());
 }
 
 bool local_resource::is_to_stop() const {
-    return !wants_services_ || !placement::duty_of(situation()).serve;
+    return !wants_services() || !placement::duty_of(situation()).serve;
 }
 
 bool local_resource::runs() const {
-    return wants_services_ && (probed_.maintenance || services().state == chain_state::running);
+    return wants_services() && (probed_.maintenance || services().state == chain_state::running);
 }
 
 // A node that may no longer serve stops at once, because another node counts on the stop-limits.
 void local_resource::serve() {
     const bool is_restarting = services_.is_down_for_restart();
-    wants_services_ = duty_.serve && !is_restarting && !awaits_demotion() &&
-                      node_.relations.missing_parent(*this).empty();
+    const bool is_to_run = state_.is<resource_states::serving>() && !is_restarting &&
+                           node_.relations.missing_parent(*this).empty();
     const local_resource* const dependent =
-        !wants_services_ && (duty_.serve || duty_.demote) && holds_services()
+        !is_to_run && (is_to_serve() || must_step_down()) && holds_services()
             ? node_.relations.stops_first(*this)
             : nullptr;
-    waits_for_dependents_ = dependent != nullptr && dependent->stop_failure().empty();
-    if (!stop_failure_.empty() && (wants_services_ || !duty_.serve)) {
-        stop_failure_.clear();
+    services_goal_ = is_to_run ? services_goal::run
+                     : dependent != nullptr && !dependent->stop_failure()
+                         ? services_goal::stop_after_dependents
+                         : services_goal::stop;
+    if (stop_failure_ && (is_to_run || !is_to_serve())) {
+        stop_failure_.reset();
         services_.repeat();
     }
-    if (!duty_.serve) {
+    if (!is_to_serve()) {
         services_.end_restart("the resource is leaving this node");
     }
-    if (wants_services_) {
-        services_.run(settled_at(), node_.is_shutting_down || !awaited().empty(),
+    if (is_to_run) {
+        const instant address_at =
+            address_is_free_at({terms_.arbitration, *engine_, node_.reports.of(name()),
+                                node_.arbiter.fenced_nodes(), probed_.leased_addresses,
+                                promoted_at_, static_cast<instant>(settling_time().count())});
+        services_.run(address_at, node_.is_shutting_down || !awaited().empty(),
                       probed_.maintenance);
-    } else if (!waits_for_dependents_) {
+    } else if (!waits_for_dependents()) {
         services_.stop();
     }
 }
@@ -431,17 +402,18 @@ void local_resource::serve() {
 // A planned stop is given up if a resource that has to stop first cannot.
 bool local_resource::gives_up_stop() {
     const local_resource* const dependent =
-        waits_for_dependents_ ? node_.relations.stops_first(*this) : nullptr;
-    if (dependent == nullptr || dependent->stop_failure().empty()) {
+        waits_for_dependents() ? node_.relations.stops_first(*this) : nullptr;
+    if (dependent == nullptr || !dependent->stop_failure()) {
         return false;
     }
-    waits_for_dependents_ = false;
+    const std::string because = dependent->stop_failure().value_or("");
+    services_goal_ = services_goal::stop;
     if (can_cancel_move()) {
-        cancel_move(std::string(dependent->stop_failure()));
+        cancel_move(because);
         return true;
     }
-    stop_failure_ = duty_.serve ? dependent->stop_failure() : "";
-    services_.end_restart(dependent->stop_failure());
+    stop_failure_ = is_to_serve() ? std::optional(because) : std::nullopt;
+    services_.end_restart(because);
     return false;
 }
 
@@ -451,15 +423,9 @@ std::chrono::nanoseconds local_resource::settling_time() const {
            services::reachable_after_stop(terms_.policy.services);
 }
 
-arbiter::instant local_resource::settled_at() const {
-    return address_is_free_at({terms_.arbitration, *engine_, node_.reports.of(name()),
-                               node_.arbiter.fenced_nodes(), probed_.leased_addresses, promoted_at_,
-                               static_cast<instant>(settling_time().count())});
-}
-
 void local_resource::services_run() {
     node_.doubts.erase(name());
-    backoff_.services_started(node_.ports.now());
+    pause_.services_started(node_.ports.now());
     if (runs()) {
         services_.end_restart();
     }
@@ -472,11 +438,13 @@ void local_resource::services_stopped() {
 }
 
 void local_resource::services_failed(const services::chain_failure& how) {
-    const bool was_to_run = duty_.serve;
-    const char* const what = how.during == services::verb::start  ? "could not be started"
-                             : how.during == services::verb::stop ? "could not be stopped"
-                                                                  : "has failed";
-    const std::string because = fmt::format("{} {}: {}", how.step, what, how.reason);
+    const bool was_to_run = is_to_serve();
+    const arbiter::trouble cause{how.during == services::verb::start ? trouble_kind::start_failed
+                                 : how.during == services::verb::stop
+                                     ? trouble_kind::stop_failed
+                                     : trouble_kind::monitor_failed,
+                                 how.step, how.reason};
+    const std::string because = cause.text();
     const std::string for_group = fmt::format("in resource {}, {}", name(), because);
     if (how.during == services::verb::stop) {
         services_.stop_ended(false);
@@ -485,7 +453,7 @@ void local_resource::services_failed(const services::chain_failure& how) {
         cancel_move(decision().group.empty() ? because : for_group);
         return;
     }
-    const bool was_planned = was_to_run && (services_.is_restarting() || !wants_services_);
+    const bool was_planned = was_to_run && (services_.is_restarting() || !wants_services());
     services_.end_restart(because);
     if (how.during == services::verb::stop && was_planned) {
         node_.ports.problem(fmt::format("resource {}: {}", name(), because));
@@ -496,29 +464,181 @@ void local_resource::services_failed(const services::chain_failure& how) {
     if (how.during != services::verb::stop) {
         node_.doubts[name()] = {how.step, how.during == services::verb::start};
     }
-    try_again_later(because);
+    pause_for(cause);
     if (how.during == services::verb::stop && !was_to_run) {
         escalate();
     }
 }
 
-void local_resource::try_again_later(const std::string& because) {
+void local_resource::pause_for(arbiter::trouble cause) {
     const instant now = node_.ports.now();
-    backoff_.failed(now);
     if (node_.is_shutting_down) {
-        backoff_.reset();
+        pause_.forget_failures();
     }
-    // Further failures during one pause are consequences of the first, and do not lengthen it.
-    if (again_at_ == never) {
-        wake_at(again_at_, now + backoff_.next_pause());
-    }
-    node_.ports.problem(fmt::format("resource {}: {}; tried again in {} s", name(), because,
-                                    (again_at_ - std::min(again_at_, now) + second - 1) / second));
-    trouble_ = because;
+    pause_.begin(std::move(cause), now);
+    node_.ports.problem(
+        fmt::format("resource {}: {}; tried again in {} s", name(), pause_.cause().text_of_cause(),
+                    (pause_.until() - std::min(pause_.until(), now) + second - 1) / second));
+    node_.ports.wake_resources_at(pause_.until());
     look();
 }
 
-// --- what people want ---
+// --- planned moves, the demotion, and its escalation ---
+
+bool local_resource::is_healthy() const {
+    return engine_->running && !engine_->lacks_quorum && !trouble();
+}
+
+// A group stays as a whole if one of its resources has cancelled a move.
+bool local_resource::is_kept() const {
+    return move_.is_cancelled() ||
+           (node_.relations.cancelled_partner(*this) != nullptr && engine_ && is_healthy());
+}
+
+const planned_move* local_resource::cancelled_move() const {
+    if (move_.is_cancelled()) {
+        return &move_;
+    }
+    return is_kept() && is_serving() ? &node_.relations.cancelled_partner(*this)->move_ : nullptr;
+}
+
+// Without services, whoever has the device open is its rightful user, and the move waits for them.
+bool local_resource::is_planned_move() const {
+    const placement::rule because = chosen().because;
+    return must_step_down() && is_serving() && is_healthy() && !terms_.policy.services.empty() &&
+           (because == placement::rule::moved || because == placement::rule::back ||
+            because == placement::rule::with || because == placement::rule::apart ||
+            leaving() != departure::none || !demoting_.empty());
+}
+
+void local_resource::follow_planned_move() {
+    if (!is_serving() || !is_healthy() ||
+        (move_.is_cancelled() && node_.relations.has_failed_parent(*this))) {
+        move_.reset();
+    }
+    const std::string moving = decision().moving.empty() ? name() : decision().moving;
+    if (const auto* const recorded = node_.arbiter.book().committed_resource(moving);
+        recorded != nullptr && move_.follow(*recorded) && recorded->primary == node_.self) {
+        node_.arbiter.book().propose(moving, arbiter::claim{false, false});
+    }
+}
+
+void local_resource::cancel_move(const std::string& because) {
+    if (demoting_.empty()) {
+        move_.cancel(because);
+        node_.ports.problem(fmt::format("resource {}: {}", name(), move_.cancellation()));
+    }
+    for (const asker who : std::exchange(demoting_, {})) {
+        node_.ports.refuse(who, because);
+    }
+    services_.repeat();
+    look();
+}
+
+// A node that became eligible now would start its services again, and never reach their stop-limit.
+bool local_resource::is_giving_up() const {
+    const chain_state services = services_.facts().state;
+    const bool group_is_leaving = !decision().follows.empty() && chosen().node != node_.self;
+    return group_is_leaving ||
+           (must_step_down() &&
+            (waits_for_dependents() || services == chain_state::looking ||
+             services == chain_state::stopping || state_.is<resource_states::demoting>() ||
+             escalated_ == escalation::forced_demotion));
+}
+
+void local_resource::step_down() {
+    take(resource_event::stopped);
+    if (demoting_.empty()) {
+        node_.arbiter.steps_down(name(), true);
+    } else {
+        node_.arbiter.steps_down_by_hand(name());
+    }
+    driver_.run(engines::command::demote,
+                [this](const engines::command_end& how) { stepped_down(how); });
+}
+
+void local_resource::stepped_down(const engines::command_end& how) {
+    if (how.good()) {
+        take(resource_event::succeeded);
+        if (!is_serving()) {
+            take(resource_event::secondary);
+        }
+        node_.arbiter.demoted(name()); // the engine says so itself, unless it is Primary again
+        node_.ports.wake_resources_at(wakes());
+        if (is_to_serve()) {
+            look();
+        }
+        return;
+    }
+    node_.arbiter.steps_down(name(), false);
+    const bool was_asked = !demoting_.empty();
+    const arbiter::trouble cause{trouble_kind::demotion_failed, {}, printable_line(how.complaint)};
+    if (!was_asked && is_planned_move() && !how.too_late && move_.note_refused_demotion()) {
+        take(resource_event::refused);
+        node_.ports.wake_resources_at(wakes());
+        return;
+    }
+    if (!was_asked && can_cancel_move()) {
+        take(resource_event::refused);
+        cancel_move(cause.text());
+        return;
+    }
+    for (const asker who : std::exchange(demoting_, {})) {
+        node_.ports.refuse(who, how.complaint);
+    }
+    // A promotion or a start that was called for meanwhile is called for again by look().
+    if (state_.goal() == resource_goal::promote) {
+        follow_goal(resource_goal::idle, false);
+    }
+    take(resource_event::failed);
+    pause_for(cause);
+    // Without services, whoever has the device open is its rightful user.
+    if (!was_asked && !terms_.policy.services.empty()) {
+        escalate();
+    }
+}
+
+void local_resource::escalate() {
+    if (!is_automatic() || !has_served_ || is_to_serve() || !demoting_.empty() ||
+        probed_.maintenance ||
+        !std::ranges::all_of(terms_.policy.services, &services::service_step::kill_users)) {
+        return;
+    }
+    if (!engine_->primary) {
+        escalated_ = escalation::fencing;
+    } else if (!must_step_down()) {
+        escalated_ = escalation::watchdog;
+    } else if (escalated_ != escalation::forced_demotion && escalated_ != escalation::kill_engine) {
+        escalated_ = escalation::forced_demotion;
+        services_.sync();
+    }
+}
+
+void local_resource::services_synced(const result<>& how) {
+    if (escalated_ != escalation::forced_demotion) {
+        return;
+    }
+    if (!must_step_down()) {
+        escalated_ = escalation::none;
+        return;
+    }
+    using force = arbiter::trouble::force;
+    pause_.note_force(how ? force::after_sync : force::without_sync, node_.ports.now());
+    node_.ports.problem(fmt::format(
+        "resource {}: the engine is demoted by force, so that another node can take over; {}",
+        name(), how ? "its file systems were synced" : how.error().text()));
+    node_.ports.wake_resources_at(wakes());
+    node_.ports.changed();
+    node_.arbiter.steps_down(name(), true);
+    driver_.run(engines::command::demote_with_errors, [this](const engines::command_end& end) {
+        node_.arbiter.demoted(name());
+        escalated_ = end.good() ? escalated_ : escalation::kill_engine;
+        services_.repeat(); // a stop that waited for the device can succeed now
+        look();
+    });
+}
+
+// --- requests ---
 
 void local_resource::promote(asker who) {
     promoting_.insert(who);
@@ -527,7 +647,7 @@ void local_resource::promote(asker who) {
 
 void local_resource::demote(asker who) {
     demoting_.insert(who);
-    could_not_step_down_ = false; // whoever asks may have closed the device
+    take(resource_event::retry); // whoever asks may have closed the device
     look();
 }
 
@@ -551,14 +671,14 @@ void local_resource::renew_services() {
 }
 
 void local_resource::end_pause() {
-    if (again_at_ == never) {
+    if (!pause_.is_on()) {
         return;
     }
     if (services().state == chain_state::failed && !probed_.maintenance) {
         services_.renew(); // the attempt must not repeat the steps that were corrected
     }
-    backoff_.reset();
-    again_at_ = node_.ports.now();
+    pause_.forget_failures();
+    pause_.cut_short(node_.ports.now());
     timer();
 }
 

@@ -1,20 +1,20 @@
-// One resource on this node: what its engine and its services are, what people and the placement
-// want of it, and the steps that follow. What may be is the arbiter's word. Sans I/O.
+// One resource on this node. After each event, look() takes the goal from the placement and from
+// the administrator's requests, moves the state (resource_state.hpp), and does what that state
+// needs: it asks the arbiter for the Primary role, starts or stops the services, or demotes the
+// engine. Only the arbiter decides whether a promotion is safe. Sans I/O.
 #pragma once
 
 #include <chrono>
-#include <functional>
-#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 
-#include "daemon/placement/duty.hpp"
 #include "daemon/resource/engine_driver.hpp"
-#include "daemon/resource/failure_backoff.hpp"
+#include "daemon/resource/failure_pause.hpp"
 #include "daemon/resource/node_situation.hpp"
 #include "daemon/resource/peer_departure.hpp"
 #include "daemon/resource/planned_move.hpp"
+#include "daemon/resource/resource_state.hpp"
 #include "daemon/resource/service_control.hpp"
 
 namespace lockstep::daemon {
@@ -30,7 +30,8 @@ struct probed_facts {
     bool operator==(const probed_facts&) const = default;
 };
 
-// How far a failed stop or demotion has escalated. The supervisor carries out the last three.
+// How far a failed stop or demotion has escalated. It lasts until the resource is free, or serves
+// again. lockstepd's health checks carry out the last three.
 enum class escalation : std::uint8_t {
     none,
     forced_demotion,
@@ -54,7 +55,7 @@ public:
     void configure(resource_terms terms);
     void configure_devices(const node_set& fenceable);
 
-    // --- what happens ---
+    // --- events ---
 
     void engine(const arbiter::engine_facts& now);
     void probed(const probed_facts& now);
@@ -64,15 +65,15 @@ public:
     void services_stopped();
     void services_failed(const services::chain_failure& how);
     void services_synced(const result<>& how);
-    // The record, the group or what others say has changed.
+    // The record, the group or another node's report has changed.
     void look();
     void timer();
 
-    // --- what people want ---
+    // --- requests ---
 
     void promote(asker who);
     void demote(asker who);
-    // They wait for it no longer.
+    // That client waits no longer.
     void forget(asker who);
     // The node is about to leave its peers; or it stays, and may have left this one.
     void depart();
@@ -84,130 +85,119 @@ public:
     // The cause of a failure may have been corrected, so the next attempt is made now.
     void end_pause();
 
-    // --- what is known ---
+    // --- settings and state ---
 
     const std::string& name() const { return terms_.arbitration.name; }
     const resource_terms& terms() const { return terms_; }
     bool is_mesh() const { return terms_.arbitration.is_mesh(); }
-    bool has_all_hosts() const; // of a mesh: connected, and with disks that are UpToDate
-    const std::optional<arbiter::engine_facts>& engine() const { return engine_; }
-    bool is_promoted() const; // the engine, and its device can be used
-    bool is_primary() const;  // likewise, and the record says so
-    bool is_serving() const { return engine_ && engine_->primary; }
-    bool is_free() const;  // neither primary nor serving: the node may go
-    bool has_left() const; // nor is it connected
-    const arbiter::resource_record* record() const;
     bool is_automatic() const { return terms_.is_automatic(); }
     bool is_pacemakers() const { return terms_.policy.by == promotion::pacemaker; }
-    node_set hosts_with_disks() const { return terms_.hosts_with_disks(); }
-    bool is_free_of_services() const { return services_.is_free(); }
+    bool is_excluded() const { return terms_.policy.excludes(node_.name); }
+    const probed_facts& probed() const { return probed_; }
+    bool is_in_maintenance() const { return probed_.maintenance; }
+    const resource_state& state() const { return state_; }
+    bool must_step_down() const { return state_.goal() == resource_goal::demote; }
+    escalation escalated() const { return escalated_; }
+    const arbiter::resource_record* record() const; // the committed one
     const placement::decision& decision() const { return node_.plan.of(name()); }
     placement::choice chosen() const { return decision().chosen; }
-    services::chain_facts services() const { return services_.facts(); }
-    const service_control& control() const { return services_; }
-    bool is_excluded() const { return terms_.policy.excludes(node_.name); }
-    // The resource that the start of its services waits for; empty if there is none.
-    std::string awaited() const { return node_.relations.awaited(*this, backoff_.has_run()); }
-    const std::string& trouble() const {
-        return probed_.obstacle.empty() ? trouble_ : probed_.obstacle;
-    }
-    const std::string& failure() const { return trouble_; } // of the services, or of a role change
-    // The services are not known to work here, although the node is eligible again.
-    std::string doubt() const;
-    // Why the services stay here against a request; empty if they do not.
-    std::string cancelled_move() const;
-    // The same, or why a node that shuts down has given up its demotion.
-    std::string reason_to_stay() const;
-    // The hosts of a mesh that the cluster network does not reach, as bits of mesh_facts.
-    std::uint32_t unreachable_hosts() const {
-        std::uint32_t bits = 0;
-        for (const arbiter::mesh_host& each : terms_.arbitration.mesh) {
-            bits |= probed_.unreachable.contains(each.node) ? each.bit : 0;
-        }
-        return bits;
-    }
-    bool is_in_maintenance() const { return probed_.maintenance; }
-    bool must_step_down() const { return duty_.demote; }
-    escalation escalated() const { return escalated_; }
-    arbiter::report::entry report() const;
-    // From the loss of the link until nobody is served by a former primary that nobody has fenced.
-    std::chrono::nanoseconds settling_time() const;
-    arbiter::instant next_attempt() const { return again_at_; } // after a failure()
     arbiter::instant wakes() const;
     arbiter::instant changed_at() const { return changed_at_; } // here, or in another node's report
 
-    // --- for related resources ---
+    // --- the engine ---
 
-    bool is_healthy() const;
-    bool wants_services() const { return wants_services_; }
+    const std::optional<arbiter::engine_facts>& engine() const { return engine_; }
+    bool is_serving() const { return engine_ && engine_->primary; }
+    bool is_promoted() const; // is_serving(), and the device can be used
+    bool is_primary() const;  // is_promoted(), and the record says so
+    bool is_free() const;     // the engine is Secondary and no service runs, so the node may go
+    bool has_left() const;    // is_free(), and not connected
+
+    // --- the services ---
+
+    const service_control& control() const { return services_; }
+    bool is_free_of_services() const { return services_.is_free(); }
+    services::chain_facts services() const { return services_.facts(); }
+    bool wants_services() const { return services_goal_ == services_goal::run; }
+    bool waits_for_dependents() const {
+        return services_goal_ == services_goal::stop_after_dependents;
+    }
     bool holds_services() const; // they run, or have not stopped yet
     bool is_to_stop() const;     // also if it has not looked at that yet
     bool runs() const;
+    // The resource that the start of its services waits for; empty if there is none.
+    std::string awaited() const { return node_.relations.awaited(*this, pause_.has_run()); }
+    // From the loss of the link until nobody is served by a former primary that nobody has fenced.
+    std::chrono::nanoseconds settling_time() const;
+
+    // --- failures ---
+
+    bool is_able() const; // to be Primary and to run the services. The placement goes by this.
+    bool is_healthy() const;
+    const failure_pause& pause() const { return pause_; }
+    arbiter::trouble trouble() const; // a probe's finding, or else the cause of the pause
+    // The services are not known to work here, although the node is eligible again.
+    arbiter::trouble doubt() const;
     bool has_cancelled_move() const { return move_.is_cancelled(); }
+    // The move for which the services stay here against a request; null if they do not.
+    const planned_move* cancelled_move() const;
     // Its services were to stop only for another resource, and could not.
-    const std::string& stop_failure() const { return stop_failure_; }
+    const std::optional<std::string>& stop_failure() const { return stop_failure_; }
 
 private:
+    enum class services_goal : std::uint8_t { stop, run, stop_after_dependents };
+
+    void take(resource_event event);
+    bool is_to_serve() const { return state_.goal() == resource_goal::serve; }
+    departure leaving() const;
     placement::local_situation situation() const;
-    bool is_able() const;
-    bool is_kept() const;
+    resource_goal with_patience(resource_goal due, const placement::local_situation& now);
+    void follow_goal(resource_goal next, bool was_asked);
+    void note_unreachable_primary();
+    void check_invariants() const;
+
     void serve();
     bool gives_up_stop();
-    bool awaits_demotion();
-    arbiter::instant settled_at() const;
-    void note_unreachable_primary();
-    placement::duty with_patience(placement::duty due, const placement::local_situation& now);
-    bool is_healthy_primary() const { return is_serving() && is_healthy(); }
+    void pause_for(arbiter::trouble cause);
+    void promotion_ended(const engines::command_end& how);
+
+    bool is_kept() const;
     bool is_planned_move() const;
     bool can_cancel_move() const { return is_planned_move() && !node_.is_shutting_down; }
     void follow_planned_move();
     void cancel_move(const std::string& because);
     bool is_giving_up() const;
-    void escalate();
     void step_down();
     void stepped_down(const engines::command_end& how);
-    void promotion_ended(const engines::command_end& how);
-    void wake_at(arbiter::instant& alarm, arbiter::instant when);
-    bool is_taken_over() const;
-    departure leaving() const;
-    void try_again_later(const std::string& because);
+    void escalate();
 
     node_situation& node_;
     resource_terms terms_;
     engine_driver driver_;
+    service_control services_;
+
+    // What it has been told.
     std::optional<arbiter::engine_facts> engine_;
+    probed_facts probed_;
     std::set<asker> promoting_;
     std::set<asker> demoting_;
-    placement::duty duty_;
-    service_control services_;
-    bool wants_services_ = false; // duty_.serve, unless a relation or a restart stops them
-    bool waits_for_dependents_ = false;
-    std::string stop_failure_;
-    bool is_stepping_down_ = false;
-    arbiter::instant demotion_shows_by_ = 0;
-    bool could_not_step_down_ = false; // and is not tried again before a while
-    peer_departure departure_;
-    std::string trouble_; // why it can't run here for now
-    std::string forced_;  // precedes the reported trouble after a forced demotion
-    planned_move move_;
-    failure_backoff backoff_;
-    probed_facts probed_;
-    escalation escalated_ = escalation::none;
-    bool has_served_ = false;       // since the services were last stopped
-    bool has_seen_primary_ = false; // on any node, since this daemon started
-    unsigned failed_promotions_ = 0;
     arbiter::instant changed_at_ = 0;
     arbiter::instant promoted_at_ = 0;
-    arbiter::instant hesitant_until_ = arbiter::never; // see with_patience()
-    arbiter::instant hesitation_alarm_ = arbiter::never;
+    bool has_seen_primary_ = false; // on any node, since this daemon started
 
-    // --- when something is due ---
+    resource_state state_;
+    services_goal services_goal_ = services_goal::stop;
+    planned_move move_;
+    peer_departure departure_;
+    std::optional<std::string> stop_failure_;
+    failure_pause pause_;
+    unsigned failed_promotions_ = 0;
+    escalation escalated_ = escalation::none;
+    bool has_served_ = false; // since the services were last stopped
 
-    arbiter::instant again_at_ = arbiter::never;      // after a trouble
-    arbiter::instant patient_until_ = arbiter::never; // without a majority
-    arbiter::instant demote_again_at_ = arbiter::never;
-    // In a mesh: its disk has been UpToDate a moment ago.
-    arbiter::instant reconciled_by_ = arbiter::never;
+    // These delay the change of an input, in any state.
+    arbiter::instant goal_waits_until_ = arbiter::never; // see with_patience()
+    arbiter::instant reconciled_by_ = arbiter::never;    // a mesh's disk was UpToDate a moment ago
 };
 
 } // namespace lockstep::daemon

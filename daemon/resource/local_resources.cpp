@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "daemon/resource/resource_report.hpp"
+
 namespace lockstep::daemon {
 
 using arbiter::instant;
@@ -201,7 +203,7 @@ bool local_resources::has_left() const {
 std::string local_resources::reasons_to_stay() const {
     std::string all;
     for (const auto& [name, resource] : all_) {
-        if (const std::string why = resource->reason_to_stay(); !why.empty()) {
+        if (const std::string why = reason_to_stay(*resource, node_); !why.empty()) {
             all += fmt::format("{}resource {}: {}", all.empty() ? "" : "\n", name, why);
         } else if (!resource->is_pacemakers() &&
                    (node_.leaving == departure::leaves ? !resource->has_left()
@@ -223,7 +225,7 @@ std::optional<arbiter::report> local_resources::news() {
         if (!resource->engine()) {
             continue; // nobody knows yet: the others would take it for one that can't go on
         }
-        const arbiter::report::entry now_is = resource->report();
+        const arbiter::report::entry now_is = report_of(*resource, node_);
         arbiter::report::entry& before = told_[name];
         if (what.is_all || before != now_is) {
             before = now_is;
@@ -259,7 +261,7 @@ known_of_resource local_resources::known_of(const std::string& resource,
         known.awaited = local.is_primary() && !local.runs() ? local.awaited() : "";
         known.is_excluded = local.is_excluded();
         known.is_behind = node_.is_behind();
-        known.trouble = local.trouble();
+        known.trouble = local.trouble().text_of_cause();
         known.engine = local.engine().value_or(arbiter::engine_facts{});
     }
     return known;

@@ -62,8 +62,9 @@ bool node_situation::may_await_better_node(const resource_terms& terms,
     return plan.awaits_engines() ||
            !std::ranges::all_of(terms.hosts_with_disks(), [&](node_id each) {
                return said.contains(each) && record.in_sync.contains(each) &&
-                      (said.at(each).able || said.at(each).trouble == excluded_words ||
-                       said.at(each).trouble == distant_words);
+                      (said.at(each).able ||
+                       said.at(each).trouble.what == arbiter::trouble::kind::excluded ||
+                       said.at(each).trouble.what == arbiter::trouble::kind::distant_copy);
            });
 }
 
@@ -73,11 +74,6 @@ resource_terms::without_incomplete_data(arbiter::engine_facts reported) const {
         !is_distant && std::ranges::any_of(arbitration.mesh, &arbiter::mesh_host::is_distant);
     reported.up_to_date &= !reported.may_lack_writes;
     return reported;
-}
-
-const char*
-resource_terms::data_obstacle(const std::optional<arbiter::engine_facts>& engine) const {
-    return is_distant ? distant_words : engine && engine->may_lack_writes ? incomplete_words : "";
 }
 
 } // namespace lockstep::daemon

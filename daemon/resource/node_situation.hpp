@@ -39,8 +39,6 @@ struct resource_terms {
     node_set hosts_with_disks() const;
     // Beside a distant copy, a disk that has its data from there does not count as UpToDate.
     arbiter::engine_facts without_incomplete_data(arbiter::engine_facts reported) const;
-    // Why this node's data cannot be used for a failover; empty if nothing is special about them.
-    const char* data_obstacle(const std::optional<arbiter::engine_facts>& engine) const;
     bool has_peer_among(const node_set& nodes) const;
 };
 
@@ -72,13 +70,5 @@ struct node_situation {
     bool may_await_better_node(const resource_terms& terms,
                                const arbiter::resource_record& record) const;
 };
-
-// Other nodes recognize these as the trouble in a report.
-constexpr const char* excluded_words = "lockstep.conf excludes this node";
-constexpr const char* distant_words = "it is a distant copy, which only lockstep takeover promotes";
-constexpr const char* incomplete_words = "it has only the data of the distant copy, which may lack "
-                                         "the last writes; bring the old Primary "
-                                         "back, or accept the loss by drbdadm primary";
-constexpr const char* behind_words = "this node has not loaded the applied configuration yet";
 
 } // namespace lockstep::daemon

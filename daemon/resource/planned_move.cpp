@@ -15,16 +15,18 @@ bool planned_move::note_refused_demotion() {
 }
 
 void planned_move::cancel(const std::string& reason) {
-    // The number lets a command on another node tell its own cancellation from the previous one.
     ++cancellations_;
-    cancellation_ =
-        fmt::format("{}{}, and the services stay there, because {}", move_cancelled_words,
-                    cancellations_ > 1 ? fmt::format(" ({} times now)", cancellations_) : "",
-                    printable_line(reason));
+    cause_ = printable_line(reason);
+}
+
+std::string planned_move::cancellation() const {
+    return fmt::format("the move was cancelled{}, and the services stay there, because {}",
+                       cancellations_ > 1 ? fmt::format(" ({} times now)", cancellations_) : "",
+                       cause_.value_or(""));
 }
 
 void planned_move::reset() {
-    cancellation_.clear();
+    cause_.reset();
     refused_demotions_ = 0;
 }
 

@@ -5,15 +5,10 @@
 
 #include <optional>
 #include <string>
-#include <string_view>
 
 #include "daemon/arbiter/record.hpp"
 
 namespace lockstep::daemon {
-
-// Other nodes recognize these beginnings: of a warning, and of a report's trouble.
-constexpr std::string_view move_cancelled_words = "the move was cancelled";
-constexpr std::string_view forced_demotion_words = "demoted by force";
 
 class planned_move {
 public:
@@ -27,11 +22,13 @@ public:
     // A new move in the record ends the cancellation.
     bool follow(const arbiter::resource_record& record);
 
-    bool is_cancelled() const { return !cancellation_.empty(); }
-    const std::string& cancellation() const { return cancellation_; }
+    bool is_cancelled() const { return cause_.has_value(); }
+    // It lets a command on another node tell its own cancellation from the previous one.
+    unsigned cancellations() const { return cancellations_; }
+    std::string cancellation() const;
 
 private:
-    std::string cancellation_;
+    std::optional<std::string> cause_;
     unsigned cancellations_ = 0;
     unsigned refused_demotions_ = 0;
     bool was_moving_ = false;

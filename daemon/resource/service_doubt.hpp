@@ -5,15 +5,17 @@
 #include <map>
 #include <string>
 
+#include "daemon/arbiter/trouble.hpp"
+
 namespace lockstep::daemon {
 
 struct service_doubt {
     std::string step; // the doubt counts while the resource has a step of this name
     bool was_starting = false;
 
-    std::string text() const {
-        return step + (was_starting ? " could not be started" : " has failed") +
-               ", and has not run there since";
+    arbiter::trouble as_trouble() const {
+        using kind = arbiter::trouble::kind;
+        return {was_starting ? kind::start_in_doubt : kind::monitor_in_doubt, step};
     }
     bool operator==(const service_doubt&) const = default;
 };

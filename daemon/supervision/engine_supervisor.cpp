@@ -306,9 +306,13 @@ void engine_supervisor::examine_disk(const snapshot& state, const volume_snapsho
     const bool is_detached = volume.state.disk <= state::disk::failed && !volume.client;
     const bool was_detached = std::exchange(disk.was_detached, is_detached);
     if (is_hung(volume)) {
-        found.faults.push_back(
-            {"disk", resource_,
-             fmt::format("the disk {} {}", volume.backing_device, hung_disk_words), check_disk});
+        found.faults.push_back({"disk",
+                                resource_,
+                                fmt::format("the disk {} does not answer", volume.backing_device),
+                                check_disk,
+                                severity::failed,
+                                {},
+                                fault_cause::disk_hangs});
         if (volume.disk_silent_ms >= disk_dropped_after_ms && volume.disk.disk_timeout_ds == 0 &&
             !volume.disk.written.disk_timeout && has_good_peer(state, volume) &&
             !context.peer_disk_hangs) {

@@ -72,8 +72,6 @@ struct diagnosis {
     bool disk_hangs = false;
 };
 
-constexpr std::string_view hung_disk_words = "does not answer";
-
 // A condition that must last for some time. Each time that it has, the next wait is twice as long.
 class backoff {
 public:

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "daemon/resource/resource_report.hpp"
+
 namespace lockstep::supervision {
 
 static bool serves(const arbiter::report::entry& said) {
@@ -14,12 +16,9 @@ void failover_timer::note_cause(const daemon::local_resource& resource,
                                 const daemon::node_situation& node) {
     const auto& reports = node.reports.of(resource.name());
     const auto found = reports.find(*from_);
-    std::string trouble = found != reports.end() ? found->second.trouble : "";
-    if (const std::size_t end = trouble.find(": ");
-        trouble.starts_with(daemon::forced_demotion_words) && end != std::string::npos) {
-        force_ = trouble.substr(0, end);
-        trouble.erase(0, end + 2);
-    }
+    const arbiter::trouble trouble =
+        found != reports.end() ? found->second.trouble : arbiter::trouble{};
+    force_ = std::max(force_, trouble.forced);
     if (node.arbiter.is_off(*from_)) {
         cause_ = "the node was lost, and was fenced";
     } else if (!cause_.empty()) {
@@ -37,7 +36,7 @@ void failover_timer::note_cause(const daemon::local_resource& resource,
     } else if (resource.is_pacemakers() && found->second.running && !found->second.primary) {
         cause_ = "Pacemaker demoted the node";
     } else if (const auto& said = found->second; !said.able) {
-        cause_ = !trouble.empty()  ? trouble
+        cause_ = trouble           ? trouble.text_of_cause()
                  : !said.running   ? "the engine died or hung"
                  : !said.connected ? "the node lost its replication links"
                                    : "the node went on standby, or lost its quorum";
@@ -67,7 +66,7 @@ failover_timer::observe(const daemon::local_resource& resource, const daemon::no
     if (resource.is_promoted()) {
         promoted_ = std::min(promoted_, now);
     }
-    if (!serves(resource.report()) || awaits_pacemaker) {
+    if (!serves(daemon::report_of(resource, node)) || awaits_pacemaker) {
         return std::nullopt;
     }
     // A second Primary replaces the first only if the record says so.
@@ -82,7 +81,8 @@ failover_timer::observe(const daemon::local_resource& resource, const daemon::no
                         name_of(*from_),
                         name_of(node.self),
                         (cause_.empty() ? "the node was demoted" : cause_) +
-                            (force_.empty() ? "" : "; the node was " + force_),
+                            (force_ == arbiter::trouble::force::none ? "" : "; the node was ") +
+                            std::string(text_of(force_)),
                         (promoting_ - noticed_) / millisecond,
                         (promoted_ - promoting_) / millisecond,
                         (now - promoted_) / millisecond,

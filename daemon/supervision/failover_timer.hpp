@@ -23,7 +23,7 @@ private:
 
     std::optional<node_id> from_;
     std::string cause_;
-    std::string force_; // "demoted by force after a sync"
+    arbiter::trouble::force force_ = arbiter::trouble::force::none;
     instant noticed_ = arbiter::never;
     instant promoting_ = arbiter::never;
     instant promoted_ = arbiter::never;

@@ -7,6 +7,7 @@
 #include "agent/status/forecast_json.hpp"
 #include "agent/status/mesh_json.hpp"
 #include "daemon/arbiter/codec.hpp"
+#include "kernel/base/crc32c.hpp"
 
 namespace lockstep::daemon {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(service_doubt, step, was_starting)
@@ -55,19 +56,33 @@ static void to_json(json& /*to*/, const heartbeat& /*from*/) {}
 static void from_json(const json& /*from*/, heartbeat& /*to*/) {}
 
 static void to_json(json& to, const fault& from) {
-    to = {{"part", from.part},
-          {"resource", from.resource},
-          {"text", from.text},
-          {"remedy", from.remedy},
-          {"level", from.level}};
+    to = {{"part", from.part},     {"resource", from.resource}, {"text", from.text},
+          {"remedy", from.remedy}, {"level", from.level},       {"cause", from.cause},
+          {"serial", from.serial}};
     if (!from.kind.empty()) {
         to["kind"] = from.kind;
     }
 }
 
 static void from_json(const json& from, fault& to) {
-    to = {from.at("part"),   from.at("resource"), from.at("text"),
-          from.at("remedy"), from.at("level"),    from.value("kind", "")};
+    to = {from.at("part"),
+          from.at("resource"),
+          from.at("text"),
+          from.at("remedy"),
+          from.at("level"),
+          from.value("kind", ""),
+          from.value("cause", fault_cause::other),
+          from.value("serial", 0U)};
+    if (from.contains("cause")) {
+        return;
+    }
+    // Release 0.3.0 sends only these sentences, and still looks for them in ours.
+    if (to.text.starts_with("the move was cancelled")) {
+        to.cause = fault_cause::move_cancelled;
+        to.serial = crc32c(std::as_bytes(std::span(to.text)));
+    } else if (to.part == "disk" && to.text.ends_with("does not answer")) {
+        to.cause = fault_cause::disk_hangs;
+    }
 }
 
 static void to_json(json& to, const kept_notes& from) {

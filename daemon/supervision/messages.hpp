@@ -32,6 +32,9 @@ constexpr instant second = 1000 * millisecond;
 enum class severity : std::uint8_t { failed, degraded, recovered };
 constexpr instant recovery_shown_for = 60 * second;
 
+// The faults that another daemon acts on.
+enum class fault_cause : std::uint8_t { other, move_cancelled, disk_hangs };
+
 struct fault {
     std::string part;     // one of the words that lockstep(8) lists
     std::string resource; // empty: it concerns the whole node
@@ -39,6 +42,8 @@ struct fault {
     std::string remedy{};
     severity level = severity::failed;
     std::string kind{}; // of a finding about a service: one of the words that lockstepd(8) lists
+    fault_cause cause = fault_cause::other;
+    std::uint32_t serial = 0; // it differs from one cancelled move to the next
 
     bool operator==(const fault&) const = default;
 };

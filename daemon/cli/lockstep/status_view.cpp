@@ -163,9 +163,7 @@ result<std::string> forced_demotions_for_people(std::string_view status,
         std::string lines;
         for (const cluster_status::resource& entry : all.resources) {
             for (const cluster_status::replica& each : entry.replicas) {
-                // These are the forced_demotion_words of daemon/resource/planned_move.hpp.
-                if ((resource.empty() || entry.name == resource) &&
-                    each.trouble.starts_with("demoted by force")) {
+                if ((resource.empty() || entry.name == resource) && each.was_forced) {
                     lines += fmt::format("lockstep: warning: resource {} on {} was {}\n",
                                          entry.name, each.node, each.trouble);
                 }

@@ -223,7 +223,7 @@ private:
             if (each.primary && each.services == "running") {
                 return each.node;
             }
-            if (each.trouble.find("could not be started") != std::string::npos && !each.able) {
+            if (each.trouble_kind == "start-failed" && !each.able) {
                 return fail(each.trouble, each.node, "see lockstep status, and the journal there");
             }
         }

@@ -56,13 +56,14 @@ void resource_watch::examine(const daemon::local_resource& resource,
     examine_settings(resource);
     note_peer_addresses(resource.terms().arbitration);
     note_distant_copies(resource.terms());
-    if (!resource.failure().empty()) {
+    if (const arbiter::trouble& failure = resource.pause().cause()) {
+        const bool is_of_engine = failure.what == arbiter::trouble::kind::promotion_failed ||
+                                  failure.what == arbiter::trouble::kind::demotion_failed;
+        found_.faults.push_back({is_of_engine ? "engine" : "service", resource_,
+                                 failure.text_of_cause(), remedy_until(resource.pause().until())});
+    } else if (resource.doubt()) {
         found_.faults.push_back(
-            {resource.failure().starts_with("the engine") ? "engine" : "service", resource_,
-             resource.failure(), remedy_until(resource.next_attempt())});
-    } else if (!resource.doubt().empty()) {
-        found_.faults.push_back(
-            {"service", resource_, resource.doubt(),
+            {"service", resource_, resource.doubt().text(),
              "Correct the cause, then move the resource there by lockstep evict",
              supervision::severity::degraded});
     } else {

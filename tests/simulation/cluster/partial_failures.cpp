@@ -285,7 +285,7 @@ private:
     // It stands for a move to that node: no probe can tell that a service would start again.
     void confirm_repair(unsigned id) {
         if (auto* const resource = probes_.resource_on(id);
-            resource != nullptr && !resource->doubt().empty()) {
+            resource != nullptr && resource->doubt()) {
             cluster_.at(id + 1).resources()->set_doubts({});
             resource->look();
         }

@@ -1,6 +1,7 @@
 #include "simulated_probes.hpp"
 
 #include "agent/status/verdict.hpp"
+#include "daemon/resource/resource_report.hpp"
 #include "daemon/supervision/cluster_faults.hpp"
 #include "kernel/control/binding/resource_target.hpp"
 
@@ -136,10 +137,10 @@ bool simulated_probes::says_safe(unsigned id) {
         resource.replicas.push_back(
             {std::to_string(host), said.primary,
              said.up_to_date && record != nullptr && record->in_sync.contains(host), said.connected,
-             said.able, said.trouble, "none", true});
+             said.able, said.trouble.text(), "none", true});
     }
     if (const auto* const local = resource_on(id); local != nullptr && local->is_mesh()) {
-        resource.has_all_hosts = local->has_all_hosts();
+        resource.has_all_hosts = daemon::has_all_hosts(*local);
     }
     resource.was_recorded = true;
     cluster.resources = {resource};
