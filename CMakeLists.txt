@@ -66,12 +66,12 @@ set(LOCKSTEP_ROOMS
     kernel
     agent/config agent/status agent/daemon_client agent/drbdmeta agent/drbdsetup agent/drbdadm agent/drbdlinks agent/drbdmon
     agent/monitoring agent/scrub agent/divergence
-    daemon/base/loop daemon/base/process daemon/base/xml
+    daemon/base/loop daemon/base/process daemon/base/log daemon/base/xml
     daemon/arbiter daemon/config daemon/placement daemon/cluster/corosync daemon/cluster/store
     daemon/services/mounts daemon/services/steps daemon/services/facts daemon/services/address
     daemon/fencing daemon/handlers daemon/lint
     daemon/pacemaker/cib daemon/pacemaker/fence_handlers daemon/pacemaker/scores daemon/pacemaker/forecast
-    daemon/resource daemon/supervision daemon/core
+    daemon/supervision daemon/resource daemon/core
     daemon/lockstepd/control daemon/lockstepd/engines daemon/lockstepd/health daemon/lockstepd
     daemon/cli/lockstep daemon/cli/cman daemon/cli/doctor daemon/cli/setup daemon/cli/recipe daemon/cli/transfer
     daemon/cli/disaster_recovery daemon/cli/lockstep_setup

@@ -1,4 +1,5 @@
-// The state of the cluster, read from what `lockstep status --json` prints.
+// The state of the cluster. lockstepd builds it (daemon/core/status.hpp), and other programs read
+// it from what `lockstep status --json` prints.
 #pragma once
 
 #include <cstddef>
@@ -28,6 +29,7 @@ struct cluster_status {
         bool standby = false;
         dispensable is_dispensable = dispensable::unknown;
         bool is_fencing_confirmed = false; // can_be_fenced is the answer of the other nodes
+        std::uint32_t id = 0;
     };
     struct fencing_device {
         std::string name;
@@ -51,6 +53,7 @@ struct cluster_status {
         bool is_in_doubt = false;   // its trouble is a failure of the services, which a start ends
         std::string trouble_kind{}; // one of the words that lockstep(8) lists
         bool was_forced = false;    // its engine has just been demoted by force
+        std::uint32_t id = 0;
     };
     struct record {
         std::string primary; // empty: none

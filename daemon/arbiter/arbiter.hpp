@@ -78,6 +78,7 @@ public:
     // --- what is known ---
 
     ledger& book() { return book_; }
+    const ledger& book() const { return book_; }
     const role_arbiter* resource(const std::string& name) const;
     bool is_off(node_id node) const { return off_.contains(node); } // for certain
     const node_set& fenced_nodes() const { return off_; }

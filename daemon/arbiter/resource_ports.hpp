@@ -132,16 +132,28 @@ enum class fence_answer : std::uint8_t {
 };
 
 enum class engine_command : std::uint8_t {
-    drop_link,
-    disconnect, // the same, and the peer agrees: our disk is outdated then if that is Primary
+    drop_link,  // without asking the peer, which would want to see our disk outdated
+    disconnect, // after asking it: our disk is outdated then if the peer is Primary
     connect,
-    check_peer,   // it answers; then peer_checked()
-    outdate,      // then outdated()
-    outdate_peer, // who is not there does not count: the engine keeps that over a restart
+    outdate,
     promote,
-    promote_alone,      // the record is without the peer; an engine that can't be told so asks
-    demote_with_errors, // whoever waits for a write gets an error
-    isolate_primary,    // in a mesh: drops the link to the peer that is Primary
+    promote_alone, // the record is without the peer, so fence-peer need not be asked
+    demote,
+    // Takes the device from who has it open. What is frozen ends with errors if fence-peer has told
+    // the engine that this node is out (exit code 6), which is waited for a few seconds. Ours and
+    // DRBD 9 can do that; 8.4 has no such option and fails.
+    demote_with_errors,
+    check_peer,   // at once, not after ping-int; the in-kernel DRBD has no such command, and fails
+    outdate_peer, // it is out, and not there; the in-kernel DRBD fails too
+    isolate_primary, // in a mesh: drops the link to the peer that is Primary
+    adjust,          // starts the engine, if there is none
+};
+
+struct command_end {
+    int exit_code = -1;    // drbdadm's; -1 if there is none: not started, killed, or too late
+    bool too_late = false; // it was killed for that; what it asked for may be done nevertheless
+    std::string complaint; // what it wrote to standard error, or why it was not started
+    bool good() const { return exit_code == 0; }
 };
 
 class resource_ports {

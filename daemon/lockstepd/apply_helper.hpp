@@ -2,6 +2,7 @@
 // waits for those files and commands.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <memory>
 #include <string>
@@ -18,12 +19,21 @@ public:
 
     explicit apply_helper(const node_environment& env) : env_(env) {}
 
-    // `action`: check, install, adjust, reconnect or task. A program that still runs is killed.
+    // `action`: check, install, adjust, reconnect or task. The programs run one after the other.
     // `ended` is called by the loop.
     void run(const std::string& action, std::string input, const on_end& ended);
 
 private:
+    struct job {
+        std::string action;
+        std::string input;
+        on_end ended;
+    };
+
+    void run_first();
+
     const node_environment& env_;
+    std::deque<job> jobs_; // the first is under way
     std::unique_ptr<child_process> child_;
     std::string output_;
 };

@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "daemon/lockstepd/log.hpp"
+#include "daemon/base/log/log.hpp"
 #include "daemon/lockstepd/status.hpp"
 
 namespace lockstep::daemon {

@@ -4,21 +4,18 @@
 
 #include <fmt/format.h>
 
+#include "daemon/base/log/log.hpp"
 #include "daemon/cluster/corosync/device_connection.hpp"
-#include "daemon/lockstepd/log.hpp"
 
 namespace lockstep::daemon {
 
 void corosync_listener::membership(const std::optional<corosync::membership_view>& view) {
     const node_set nodes = view ? view->nodes : node_set{};
     look_at_device(false);
-    resources_.node().arbiter.corosync_counted(view && view->quorate, nodes.size() == 1);
+    env_.post(events::corosync_changed{nodes, view && view->quorate});
     fencing_.corosync_changed(nodes);
-    supervisor_.corosync_changed(nodes);
+    probes_.probe_absent_nodes();
     if (view) {
-        node_set lost = std::exchange(seen_in_corosync_, nodes);
-        lost.erase_if([&nodes](node_id each) { return nodes.contains(each); });
-        resources_.lost(lost);
         std::string names;
         for (const node_id each : view->nodes) {
             names += " " + env_.cluster.name_of(each);
@@ -47,9 +44,8 @@ void corosync_listener::look_at_device(bool accepts_new) {
         log_notice(fmt::format("the quorum device {} is {}", options.device_host,
                                usable != 0 ? "connected" : "not connected"));
     }
-    supervisor_.set_reaches_device(usable != 0);
-    resources_.node().arbiter.device_connected(
-        corosync::why_device_is_ignored(env_.cluster).empty() ? usable : 0);
+    probes_.set_reaches_device(usable != 0);
+    env_.post(events::device_connected{usable});
 }
 
 void corosync_listener::problem(const std::string& what) {

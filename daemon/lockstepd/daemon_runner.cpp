@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "daemon/lockstepd/log.hpp"
+#include "daemon/base/log/log.hpp"
 
 namespace lockstep::daemon {
 
@@ -63,7 +63,7 @@ result<> daemon_runner::start(corosync::cluster_settings cluster) {
     }
     manager_.say("");
     return node_daemon::start(loop_, settings_, *std::move(store), *kept, std::move(cluster),
-                              {manager_, [this] { begin_timer_.set({}); }})
+                              manager_, [this] { begin_timer_.set({}); })
         .map([this](auto&& made) { daemon_ = std::forward<decltype(made)>(made); });
 }
 

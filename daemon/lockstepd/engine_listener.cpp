@@ -4,27 +4,30 @@
 
 #include <fmt/format.h>
 
-#include "daemon/lockstepd/log.hpp"
+#include "daemon/base/log/log.hpp"
 
 namespace lockstep::daemon {
 
-engine_listener::engine_listener(const node_environment& env, local_resources& resources,
-                                 const node_configuration& configuration, hooks calls)
-    : resources_(resources), configuration_(configuration), calls_(std::move(calls)),
+engine_listener::engine_listener(const node_environment& env,
+                                 const node_configuration& configuration,
+                                 std::function<void()> heard)
+    : env_(env), configuration_(configuration), heard_(std::move(heard)),
       handlers_(
           env.loop, env.settings.drbdadm,
           [this](const std::string& handler) { return configuration_.resources_with(handler); },
-          [this] { return resources_.node().arbiter.book().open(); }),
+          [this] { return env_.core.book().open(); }),
       events_(env.loop, env.settings.drbdsetup, boot_time, *this) {}
 
 void engine_listener::facts(const std::string& resource, const engines::engine_facts& now) {
-    if (resources_.find(resource) == nullptr && now.running && strangers_.insert(resource).second) {
+    const auto& served = env_.core.resources().all();
+    if (!served.contains(resource) && now.running && strangers_.insert(resource).second) {
         log_notice(
             fmt::format("resource {} is up, but is not in the daemon's configuration", resource));
-        calls_.reload();
+        env_.reload();
     }
-    resources_.engine(resource, now);
-    if (const local_resource* const local = resources_.find(resource)) {
+    env_.post(events::engine_reported{resource, now});
+    if (const auto found = served.find(resource); found != served.end()) {
+        const local_resource* const local = found->second.get();
         engines::engine_facts told = now;
         told.primary &= !local->is_mesh(); // that calls quorum-lost itself
         told.mesh.connected = local->is_mesh() ? told.mesh.connected : 0;

@@ -1,4 +1,4 @@
-// Passes the events of this node's engines to its resources, to the handlers that only the daemon
+// Passes the events of this node's engines to the core, to the handlers that only the daemon
 // can call, and to the log.
 #pragma once
 
@@ -14,28 +14,24 @@ namespace lockstep::daemon {
 
 class engine_listener final : engines::event_stream_user {
 public:
-    struct hooks {
-        std::function<void()> reload; // an engine runs that the daemon does not know
-        std::function<void()> heard;  // after any event
-    };
-
-    engine_listener(const node_environment& env, local_resources& resources,
-                    const node_configuration& configuration, hooks calls);
+    // `heard` is called after any event.
+    engine_listener(const node_environment& env, const node_configuration& configuration,
+                    std::function<void()> heard);
 
     void majority_may_differ() { handlers_.members_changed(); }
-    const engines::event_stream& events() const { return events_; }
+    const engines::event_stream& stream() const { return events_; }
 
 private:
     void facts(const std::string& resource, const engines::engine_facts& now) override;
-    void listed() override { resources_.engines_listed(); }
-    void heard() override { calls_.heard(); }
+    void listed() override { env_.post(events::engines_listed{}); }
+    void heard() override { heard_(); }
     void gone(const std::string& resource) override { strangers_.erase(resource); }
     void disks_lost(const std::vector<engines::disk_loss>& what) override;
     void problem(const std::string& what) override;
 
-    local_resources& resources_;
+    const node_environment& env_;
     const node_configuration& configuration_;
-    const hooks calls_;
+    const std::function<void()> heard_;
     std::set<std::string> strangers_; // engines of resources that no configuration names
     missing_handlers handlers_;
     engines::event_stream events_;

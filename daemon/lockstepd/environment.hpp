@@ -1,16 +1,14 @@
-// What all parts of a node's daemon share.
+// What the parts of lockstepd share. They do the I/O around the core: each reads the core's state,
+// and changes it only by an event.
 #pragma once
 
 #include <cstdint>
 #include <functional>
 #include <string>
 
-#include "daemon/arbiter/ledger.hpp"
-#include "daemon/arbiter/resource_ports.hpp"
 #include "daemon/base/loop/deferred_calls.hpp"
-#include "daemon/cluster/corosync/settings_reader.hpp"
 #include "daemon/cluster/store/state_directory.hpp"
-#include "daemon/lockstepd/control/clients.hpp"
+#include "daemon/core/node_core.hpp"
 
 namespace lockstep::daemon {
 
@@ -29,21 +27,16 @@ struct daemon_settings {
 struct node_environment {
     qb_loop_t* loop;
     const daemon_settings& settings;
-    const corosync::cluster_settings& cluster; // it changes when corosync is reloaded
+    const node_core& core;
     state_directory& store;
     // What must be known after a crash is stored before anything that follows from it is sent or
     // commanded. All three therefore pass through this one queue.
     deferred_calls& deferred;
-    std::function<void(client_number, const answer&)> reply;
+    std::function<void(const event&)> post;
+    std::function<result<>()> reload; // of drbd.conf and lockstep.conf
+    const corosync::cluster_settings& cluster = core.node().cluster;
 
-    void refuse(client_number who, const std::string& why) const { reply(who, {1, why}); }
-    // As corosync's nodelist has it; empty if that gives none.
-    std::string own_name() const;
-    // Why a command that all daemons take part in is refused; empty if all members know it.
-    std::string refusal_for_old_members(const arbiter::ledger& book) const;
+    const std::string& own_name() const { return core.node().name; }
 };
-
-// It goes on while the machine is suspended, so a lease that ran out meanwhile has run out.
-arbiter::instant boot_time();
 
 } // namespace lockstep::daemon

@@ -5,17 +5,14 @@
 #include <fmt/format.h>
 
 #include "daemon/arbiter/codec.hpp"
-#include "daemon/lockstepd/log.hpp"
+#include "daemon/base/log/log.hpp"
 
 namespace lockstep::daemon {
-
-using arbiter::node_id;
-using arbiter::node_set;
 
 group_link::group_link(const node_environment& env, hooks calls)
     : env_(env), calls_(std::move(calls)),
       responsive_(env.cluster.self, stall_limit(),
-                  {[this](const auto& what) { send_to_all_versions(what); },
+                  {[this](const auto& what) { send(effects::send{what}); },
                    [this](const node_set& members) { members_changed(members); }}),
       group_(env.loop, "lockstep", *this) {}
 
@@ -24,32 +21,27 @@ arbiter::instant group_link::stall_limit() const {
         std::chrono::nanoseconds(2 * env_.cluster.detection).count());
 }
 
-void group_link::broadcast(const arbiter::message& what) {
-    env_.deferred.add(
-        [this, bytes = arbiter::encode(what, calls_.format())] { group_.broadcast(bytes); });
-}
-
-void group_link::send_to_all_versions(const supervision::message& what) {
-    env_.deferred.add([this, text = supervision::encode(what)] {
-        group_.broadcast(std::as_bytes(std::span(text)));
-    });
-}
-
-bool group_link::understands_supervision() const {
-    return calls_.format() >= arbiter::codec_format_of_supervision;
+void group_link::send(const effects::send& order) {
+    std::vector<std::byte> bytes;
+    if (const auto* const of_arbiter = std::get_if<arbiter::message>(&order.what)) {
+        bytes = arbiter::encode(*of_arbiter, order.format);
+    } else {
+        const auto* const of_files = std::get_if<apply::message>(&order.what);
+        const std::string text =
+            of_files != nullptr ? apply::encode(*of_files)
+                                : supervision::encode(std::get<supervision::message>(order.what));
+        const const_byte_span all = std::as_bytes(std::span(text));
+        bytes.assign(all.begin(), all.end());
+    }
+    env_.deferred.add([this, bytes = std::move(bytes)] { group_.broadcast(bytes); });
 }
 
 bool group_link::send(const supervision::message& what) {
-    const bool is_understood = calls_.format() >= supervision::format_for(what);
+    const bool is_understood = env_.core.book().format() >= supervision::format_for(what);
     if (is_understood) {
-        send_to_all_versions(what);
+        send(effects::send{what});
     }
     return is_understood;
-}
-
-void group_link::send(const apply::message& what) {
-    env_.deferred.add(
-        [this, bytes = apply::encode(what)] { group_.broadcast(std::as_bytes(std::span(bytes))); });
 }
 
 void group_link::alone() {
@@ -74,7 +66,7 @@ void group_link::members_changed(const node_set& members) {
     if (!members.empty()) {
         log_notice(fmt::format("the daemons of nodes{} are online", names));
     }
-    calls_.members_changed(members);
+    calls_.members_changed({members});
 }
 
 void group_link::delivered(node_id from, const_byte_span bytes) {
@@ -82,18 +74,18 @@ void group_link::delivered(node_id from, const_byte_span bytes) {
     const std::string_view text(reinterpret_cast<const char*>(bytes.data()), bytes.size());
     const result<> taken =
         apply::is_message(text) ? apply::decode_message(text).map([&](const apply::message& what) {
-            calls_.files_message(from, what);
+            calls_.received({from, what});
         })
         : text.starts_with('{')
             ? supervision::decode_message(text).map([&](const supervision::message& what) {
                   responsive_.received(from, what);
-                  calls_.supervision_message(from, what);
+                  calls_.received({from, what});
               })
             : arbiter::decode_message(bytes).map([&](const arbiter::message& what) {
                   if (const auto* const first = std::get_if<arbiter::present>(&what)) {
                       responsive_.announced(from, first->newest);
                   }
-                  calls_.arbiter_message(from, what);
+                  calls_.received({from, what});
               });
     if (!taken) {
         log_error(fmt::format("a message of node {} is ignored: {}", env_.cluster.name_of(from),

@@ -16,24 +16,19 @@ class group_link final : corosync::process_group_user {
 public:
     struct hooks {
         std::function<bool()> may_join;
-        std::function<std::uint8_t()> format; // the newest that all members know
-        std::function<void(const arbiter::node_set&)> members_changed; // empty: we are no member
-        std::function<void(arbiter::node_id, const arbiter::message&)> arbiter_message;
-        std::function<void(arbiter::node_id, const supervision::message&)> supervision_message;
-        std::function<void(arbiter::node_id, const apply::message&)> files_message;
+        std::function<void(const events::members_changed&)> members_changed;
+        std::function<void(const events::message_received&)> received;
     };
 
     // The hooks are called by the loop only.
     group_link(const node_environment& env, hooks calls);
 
-    void broadcast(const arbiter::message& what);
+    void send(const effects::send& order);
     // False: a member is too old for such messages, and nothing was sent.
     bool send(const supervision::message& what);
-    void send(const apply::message& what);
+    void send(const apply::message& what) { send(effects::send{what}); }
     void follow_settings() { responsive_.set_corosync_limit(stall_limit()); }
 
-    bool understands_supervision() const;
-    bool is_member() const { return group_.in_group(); }
     int corosync_pid() const { return group_.corosync_pid(); }
     supervision::responsive_group& responsive() { return responsive_; }
 
@@ -45,7 +40,6 @@ private:
     void problem(const std::string& what) override;
 
     arbiter::instant stall_limit() const;
-    void send_to_all_versions(const supervision::message& what);
     void members_changed(const arbiter::node_set& members);
 
     const node_environment& env_;

@@ -10,9 +10,9 @@
 #include <fmt/format.h>
 
 #include "agent/drbdadm/last_valid.hpp"
+#include "daemon/base/log/log.hpp"
 #include "daemon/base/process/descriptor_limit.hpp"
 #include "daemon/lockstepd/daemon_runner.hpp"
-#include "daemon/lockstepd/log.hpp"
 #include "kernel/base/process_protection.hpp"
 
 namespace {

@@ -7,9 +7,9 @@
 #include <fmt/ranges.h>
 
 #include "agent/config/sites.hpp"
+#include "daemon/base/log/log.hpp"
 #include "daemon/config/ip_address.hpp"
 #include "daemon/config/secrets.hpp"
-#include "daemon/lockstepd/log.hpp"
 
 namespace lockstep::daemon {
 
@@ -58,20 +58,23 @@ result<> node_configuration::load(const std::string& text) {
     }
     claim_addresses(*wanted);
     unknown_hosts_.clear();
-    std::set<std::string> names = configured->unusable;
+    events::configured all{{}, configured->unusable};
     for (const configured_resource& each : configured->all) {
-        names.insert(each.name);
-        serve(each, wanted->of(each.name), dropped->contains(each.name));
+        all.kept.insert(each.name);
+        if (auto terms = terms_of(each, wanted->of(each.name), dropped->contains(each.name))) {
+            all.resources.push_back(*std::move(terms));
+        }
     }
-    resources_.serve_only(names);
+    env_.post(all);
     shutdown_order_.follow(*wanted);
     warnings_.examine(text, *document);
     was_read_ = true;
     return {};
 }
 
-void node_configuration::serve(const configured_resource& configured, const resource_policy& policy,
-                               bool dropped) {
+std::optional<resource_terms> node_configuration::terms_of(const configured_resource& configured,
+                                                           const resource_policy& policy,
+                                                           bool dropped) {
     const bool is_pair = !configured.is_mesh;
     const auto peer = is_pair ? node_called(configured.peer_names) : node_id{0};
     if (!peer) {
@@ -79,7 +82,7 @@ void node_configuration::serve(const configured_resource& configured, const reso
                               "nodelist: nothing is done for it",
                               configured.name, fmt::join(configured.peer_names, " ")));
         warn_of_unknown_host(configured.name, configured.peer_names);
-        return;
+        return std::nullopt;
     }
     const std::optional<unsigned> home = home_site_of(configured);
     const bool protects = configured.protects && home;
@@ -126,11 +129,11 @@ void node_configuration::serve(const configured_resource& configured, const reso
             each.address->is_of_node = is_node_address(each.address->address);
         }
     }
-    resources_.serve(std::move(terms));
+    return terms;
 }
 
 void node_configuration::claim_addresses(const policies& wanted) {
-    const auto& records = resources_.node().arbiter.book().state().resources;
+    const auto& records = env_.core.book().state().resources;
     std::set<std::string> configured;
     std::set<std::string> served;
     for (const auto& [name, policy] : wanted.named()) {

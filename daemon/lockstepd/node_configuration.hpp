@@ -1,5 +1,4 @@
-// Reads drbd.conf and lockstep.conf, and gives the resources and the fencing of this node their
-// settings.
+// Reads drbd.conf and lockstep.conf, and gives the core and the fencer their settings.
 #pragma once
 
 #include <chrono>
@@ -21,10 +20,9 @@ namespace lockstep::daemon {
 
 class node_configuration {
 public:
-    node_configuration(const node_environment& env, local_resources& resources,
-                       fencing_service& fencing)
-        : env_(env), resources_(resources), fencing_(fencing), shutdown_order_(env.loop),
-          warnings_(env), address_claims_(env.loop) {}
+    node_configuration(const node_environment& env, fencing_service& fencing)
+        : env_(env), fencing_(fencing), shutdown_order_(env.loop), warnings_(env),
+          address_claims_(env.loop) {}
 
     // After an error everything is as it was. The first call may use the last valid drbd.conf.
     result<> read();
@@ -41,7 +39,8 @@ public:
 
 private:
     result<> load(const std::string& text);
-    void serve(const configured_resource& configured, const resource_policy& policy, bool dropped);
+    std::optional<resource_terms> terms_of(const configured_resource& configured,
+                                           const resource_policy& policy, bool dropped);
     void claim_addresses(const policies& wanted);
     bool is_node_address(const std::string& address) const;
     std::optional<unsigned> home_site_of(const configured_resource& configured) const;
@@ -49,7 +48,6 @@ private:
     std::optional<node_id> node_called(const std::vector<std::string>& names) const;
 
     const node_environment& env_;
-    local_resources& resources_;
     fencing_service& fencing_;
     shutdown_order shutdown_order_;
     settings_warnings warnings_;

@@ -6,8 +6,12 @@
 
 #include <fmt/format.h>
 
-#include "daemon/lockstepd/log.hpp"
+#include "daemon/base/log/log.hpp"
+#include "daemon/cluster/corosync/settings_reader.hpp"
+#include "daemon/lockstepd/random.hpp"
 #include "daemon/lockstepd/status.hpp"
+#include "daemon/resource/resource_report.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace lockstep::daemon {
 
@@ -20,116 +24,63 @@ node_names node_names_of(const corosync::cluster_settings& cluster) {
 }
 
 node_daemon::node_daemon(qb_loop_t* loop, daemon_settings settings, state_directory store,
-                         const std::optional<arbiter::ledger_state>& kept,
-                         corosync::cluster_settings cluster, owner by)
-    : owner_(std::move(by)), settings_(std::move(settings)), store_(std::move(store)),
-      cluster_(std::move(cluster)), deferred_(loop), env_(environment(loop)),
-      group_(env_, group_hooks()), arbiter_host_(env_, kept, arbiter_hooks()),
-      arbiter_(arbiter_host_.get()), resource_host_(env_, arbiter_, resource_hooks()),
-      resources_(resource_host_.get()), fencing_(env_, resources_,
-                                                 [this](node_id node, const fencing::outcome& how) {
-                                                     notifier_.fenced(node, how);
-                                                     look_at_all();
-                                                 }),
-      fence_peer_(env_, resources_), configuration_(env_, resources_, fencing_),
-      notes_(env_, resources_, group_),
-      versions_(env_, resources_, group_, [this] { return reload(); }),
-      notifier_(env_, resources_, group_, configuration_.handler_rules(),
-                [this] { return status(); }),
-      engines_(env_, resources_, configuration_,
-               {[this] { reload(); }, [this] { wishes_.look_at_scores(); }}),
-      wishes_(env_, resources_, engines_.events(), configuration_),
-      supervisor_(loop, supervisor_parts()), corosync_(env_, resources_, fencing_, supervisor_),
-      pending_(env_, resources_.node()),
-      placement_(env_, resources_, supervisor_, group_, pending_),
-      orders_(env_, resources_, group_, pending_), files_(env_, resources_, group_),
-      requests_(env_, request_parts()) {}
+                         core_start found, service_manager& manager, std::function<void()> restart)
+    : manager_(manager), restart_(std::move(restart)), settings_(std::move(settings)),
+      store_(std::move(store)), deferred_(loop),
+      core_(std::move(found)), env_{loop,
+                                    settings_,
+                                    core_,
+                                    store_,
+                                    deferred_,
+                                    [this](const event& what) { post(what); },
+                                    [this] { return reload(); }},
+      group_(env_, {[this] { return follow_corosync(); },
+                    [this](const auto& what) { members_changed(what); },
+                    [this](const auto& what) { received(what); }}),
+      fencing_(env_,
+               [this](node_id node, const fencing::outcome& how) { notifier_.fenced(node, how); }),
+      notifier_(env_, core_.resources(), group_, configuration_.handler_rules(),
+                [this] { return status_of(core_, probes_.for_status()); }) {}
 
-node_environment node_daemon::environment(qb_loop_t* loop) {
-    const auto reply = [this](client_number who, const answer& what) { server_->reply(who, what); };
-    return {loop, settings_, cluster_, store_, deferred_, reply};
-}
-
-group_link::hooks node_daemon::group_hooks() {
-    const auto receive = [this](node_id from, const auto& what) { received(from, what); };
-    return {[this] { return follow_corosync(); },
-            [this] { return arbiter_.book().format(); },
-            [this](const node_set& members) { members_changed(members); },
-            receive,
-            receive,
-            receive};
-}
-
-arbiter_host::hooks node_daemon::arbiter_hooks() {
-    return {[this](const arbiter::message& what) { group_.broadcast(what); },
-            [this](const std::string& resource) {
-                deferred_.add([this, resource] { committed(resource); });
-            },
-            [this](const std::string& resource, arbiter::engine_command what) {
-                deferred_.add([this, resource, what] { resources_.obey(resource, what); });
-                changed();
-            },
-            [this](const std::string& resource, client_number who, arbiter::fence_answer with) {
-                fence_peer_.answer(resource, who, with);
-            },
-            [this](node_id node) { fencing_.fence(node); }};
-}
-
-resource_host::hooks node_daemon::resource_hooks() {
-    return {[this] { changed(); },
-            [this](const std::string& name) { return engines_.events().minor_of(name); },
-            [this](const std::string& name, std::uint32_t among) {
-                return engines_.events().primary_peer_of(name, among);
-            }};
-}
-
-node_supervisor::parts node_daemon::supervisor_parts() {
-    return {cluster_,
-            resources_,
-            group_.responsive(),
-            notes_.maintenance(),
-            configuration_.watchdog(),
-            configuration_.unknown_hosts(),
-            store_.path(),
-            settings_.drbdadm,
-            settings_.config_file,
-            [this](const supervision::message& what) { return group_.send(what); },
-            [this](const std::string& resource) { return fence_peer_.of(resource); },
-            [this](node_id node) { fencing_.fence_stuck(node); },
-            [this] { reload(); },
-            [this]() -> fencing::fencer& { return fencing_.fencer(); },
-            [this] { return group_.corosync_pid(); },
-            [this] {
-                std::vector<supervision::fault> all = versions_.faults();
-                std::ranges::copy(configuration_.warnings(), std::back_inserter(all));
-                return all;
-            }};
-}
-
-request_router::parts node_daemon::request_parts() {
-    return {resources_,
-            supervisor_,
-            pending_,
-            placement_,
-            fencing_,
-            fence_peer_,
-            orders_,
-            files_,
-            [this] { return status(); },
-            [this] { return history_text(notes_.history()); },
-            [this] {
-                versions_.clear_warnings();
-                return reload();
-            },
-            [this] { return corosync_.now() && corosync_.now()->quorate; }};
+engines::command_settings node_daemon::command_settings() {
+    engines::command_settings made;
+    made.drbdadm = settings_.drbdadm;
+    made.drbdsetup = settings_.drbdsetup;
+    made.minor_of = [this](const std::string& name) { return engines_.stream().minor_of(name); };
+    // Its successor may be Primary by the time that the command runs, and must stay connected.
+    made.primary_peer_of = [this](const std::string& name) {
+        const auto& all = core_.resources().all();
+        return engines_.stream().primary_peer_of(
+            name, all.contains(name) ? unreachable_hosts(*all.at(name)) : 0);
+    };
+    return made;
 }
 
 result<std::unique_ptr<node_daemon>>
 node_daemon::start(qb_loop_t* loop, daemon_settings settings, state_directory store,
                    const std::optional<arbiter::ledger_state>& kept,
-                   corosync::cluster_settings cluster, owner by) {
+                   corosync::cluster_settings cluster, service_manager& manager,
+                   std::function<void()> restart) {
+    const auto standby = store.standby();
+    if (!standby) {
+        return tl::unexpected(standby.error());
+    }
+    const auto notes = store.notes().and_then([](const std::string& text) {
+        return text.empty() ? supervision::kept_notes{} : supervision::decode_notes(text);
+    });
+    if (!notes) {
+        log_error("the history and the maintenance marks are lost: " + notes.error().text());
+    }
+    core_start found{std::move(cluster),
+                     kept,
+                     notes.value_or(supervision::kept_notes{}),
+                     *standby,
+                     {store.path(), settings.config_file, settings.policy_file},
+                     random_identity(),
+                     boot_time()};
     std::unique_ptr<node_daemon> made(new node_daemon(loop, std::move(settings), std::move(store),
-                                                      kept, std::move(cluster), std::move(by)));
+                                                      std::move(found), manager,
+                                                      std::move(restart)));
     if (auto begun = made->begin(); !begun) {
         return tl::unexpected(begun.error());
     }
@@ -137,42 +88,44 @@ node_daemon::start(qb_loop_t* loop, daemon_settings settings, state_directory st
 }
 
 result<> node_daemon::begin() {
-    const auto standby = store_.standby();
-    if (!standby) {
-        return tl::unexpected(standby.error());
-    }
-    for (const std::string& each : corosync::warnings(cluster_)) {
+    for (const std::string& each : corosync::warnings(env_.cluster)) {
         log_error(each);
     }
-    resources_.leave(*standby ? departure::standby : departure::none);
     versions_.begin();
-    if (auto read = configuration_.read(); !read) {
+    if (auto read = read_configuration(); !read) {
         return read;
     }
-    look_at_all();
-    supervisor_.publish();
-    auto server = control_server::open(env_.loop, requests_);
+    control_user& user = *this;
+    auto server = control_server::open(env_.loop, user);
     if (!server) {
         return tl::unexpected(server.error());
     }
     server_ = *std::move(server);
     log_notice(fmt::format("node {} of cluster {}, with {} of its own resources, state in {}",
-                           cluster_.name_of(cluster_.self), cluster_.name, resources_.all().size(),
-                           store_.path()));
-    if (*standby) {
+                           env_.cluster.name_of(env_.cluster.self), env_.cluster.name,
+                           core_.resources().all().size(), store_.path()));
+    if (core_.resources().is_leaving()) {
         log_notice("this node is on standby, and runs no resources: lockstep online ends that");
     }
-    owner_.manager.ready();
+    manager_.ready();
     return {};
 }
 
+result<> node_daemon::read_configuration() {
+    return configuration_.read().map([this] {
+        engines_.majority_may_differ();
+        fencing_.look_at_devices();
+        probes_.publish();
+    });
+}
+
 result<> node_daemon::reload() {
-    owner_.manager.reloading();
-    auto done = configuration_.read().map([this] { look_at_all(); });
+    manager_.reloading();
+    auto done = read_configuration();
     log_notice(
         done ? "the configuration was read again"
              : fmt::format("the previous configuration stays in effect: {}", done.error().text()));
-    owner_.manager.ready();
+    manager_.ready();
     return done;
 }
 
@@ -182,168 +135,192 @@ bool node_daemon::follow_corosync() {
         log_error("the previous settings of corosync stay in effect: " + current.error().text());
         return false;
     }
-    if (*current == cluster_) {
+    if (*current == env_.cluster) {
         return true;
     }
     // The arbiter and the resources keep this node's id and name for their lifetime.
-    if (current->self != cluster_.self ||
-        current->name_of(current->self) != cluster_.name_of(cluster_.self) ||
-        store_.adopt_names(node_names_of(*current), arbiter_.book().state())) {
+    if (current->self != env_.cluster.self ||
+        current->name_of(current->self) != env_.cluster.name_of(env_.cluster.self) ||
+        store_.adopt_names(node_names_of(*current), core_.book().state())) {
         log_notice("node ids or this node's name have changed in corosync: reinitializing");
-        owner_.restart();
+        restart_();
         return false;
     }
-    const corosync::cluster_settings before = std::exchange(cluster_, *std::move(current));
+    const corosync::cluster_settings before = env_.cluster;
+    post(events::cluster_configured{*std::move(current)});
     std::string names;
-    for (const corosync::cluster_node& each : cluster_.nodes) {
-        names += " " + cluster_.name_of(each.id);
+    for (const corosync::cluster_node& each : env_.cluster.nodes) {
+        names += " " + env_.cluster.name_of(each.id);
     }
     log_notice(fmt::format("corosync's settings have changed: nodes{}, token {} ms", names,
-                           cluster_.token.count()));
-    for (const std::string& each : corosync::warnings(cluster_)) {
+                           env_.cluster.token.count()));
+    for (const std::string& each : corosync::warnings(env_.cluster)) {
         log_error(each);
     }
-    resources_.set_detection(cluster_.detection);
     group_.follow_settings();
-    supervisor_.follow_node_list();
+    probes_.follow_node_list();
     // A reload cancels fencing that is under way, so it is done only if necessary.
-    if (!std::ranges::equal(before.nodes, cluster_.nodes, [](const auto& one, const auto& other) {
-            return one.id == other.id && one.name == other.name;
-        })) {
+    if (!std::ranges::equal(before.nodes, env_.cluster.nodes,
+                            [](const auto& one, const auto& other) {
+                                return one.id == other.id && one.name == other.name;
+                            })) {
         reload();
     }
     return true;
 }
 
-void node_daemon::members_changed(const node_set& members) {
-    fencing_.look_at_devices();
-    supervisor_.group_changed(members);
-    resources_.configured(members);
-    members.empty() ? arbiter_.alone() : arbiter_.configured(members);
-    notifier_.members_changed(members);
-    orders_.members_changed(members);
-    files_.members_changed(members);
-    look_at_all();
-}
+// --- events ---
 
-void node_daemon::received(node_id from, const arbiter::message& what) {
-    if (const auto* const report = std::get_if<arbiter::report>(&what)) {
-        resources_.received(from, *report);
-        return;
+// An effect may cause the next event at once. Its effects then wait for their turn.
+void node_daemon::post(const event& what) {
+    const bool is_nested = !effects_.empty();
+    const auto unix_ms =
+        std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+    std::ranges::move(core_.handle(what, boot_time(), unix_ms), std::back_inserter(effects_));
+    for (; !is_nested && !effects_.empty(); effects_.pop_front()) {
+        std::visit([&](const auto& each) { carry_out(each); }, effects_.front());
     }
-    const bool had_majority = arbiter_.book().open();
-    arbiter_.delivered(from, what);
-    if (had_majority != arbiter_.book().open()) {
+    if (std::exchange(had_majority_, core_.book().open()) != core_.book().open()) {
         engines_.majority_may_differ();
     }
-    resources_.majority_may_differ();
-    if (requests_.has_waiting() || std::holds_alternative<arbiter::present>(what)) {
-        changed();
-    }
 }
 
-void node_daemon::received(node_id from, const supervision::message& what) {
-    if (const auto* const health = std::get_if<supervision::node_health>(&what)) {
-        supervisor_.received(from, *health);
-        for (const std::string& each : health->maintenance) {
-            follow_maintenance(each);
+void node_daemon::members_changed(const events::members_changed& what) {
+    fencing_.look_at_devices();
+    post(what);
+    probes_.publish(); // with the daemons that are silent now
+    notifier_.members_changed(what.members);
+    engines_.majority_may_differ();
+}
+
+void node_daemon::received(const events::message_received& what) {
+    if (const auto* const files = std::get_if<apply::message>(&what.what);
+        files != nullptr && env_.cluster.is_encrypted) {
+        versions_.received(*files);
+    } else if (const auto* const said = std::get_if<supervision::message>(&what.what)) {
+        if (const auto* const health = std::get_if<supervision::node_health>(said)) {
+            probes_.peer_reports(what.from, *health);
+        } else if (const auto* const notices = std::get_if<supervision::notices>(said)) {
+            notifier_.received(*notices);
+        } else if (const auto* const handled = std::get_if<supervision::notices_handled>(said)) {
+            notifier_.received(what.from, *handled);
         }
-    } else if (const auto* const done = std::get_if<supervision::failover>(&what);
-               done != nullptr && from != cluster_.self) {
-        notes_.note_failover(*done);
-    } else if (const auto* const order = std::get_if<supervision::standby_order>(&what);
-               order != nullptr && order->node == cluster_.self) {
-        if (const auto set = placement_.set_leaving(order->standby ? verb::standby : verb::online);
-            !set) {
-            log_error(set.error().text());
-        }
-    } else if (const auto* const begun = std::get_if<supervision::maintenance_order>(&what);
-               begun != nullptr && notes_.set_maintenance(begun->resource, true)) {
-        supervisor_.publish();
+    }
+    post(what);
+}
+
+void node_daemon::asked(client_number who, const request& what) {
+    if (what.what == verb::status) {
+        services_.report_all();
+        server_->reply(who,
+                       {0, status_text({core_, status_of(core_, probes_.for_status()),
+                                        fencing_.fencer().facts(),
+                                        configuration_.reports_on(engines_.stream().lost_disks()),
+                                        probes_.watchdog()})});
+    } else if (what.what == verb::history) {
+        server_->reply(who, {0, history_text(core_.notes().history())});
+    } else if (what.what == verb::log) {
+        server_->reply(who, {0, log_text()});
+    } else if (what.what == verb::reload) {
+        versions_.clear_warnings();
+        const result<> done = reload();
+        server_->reply(who, done ? answer{} : answer{1, done.error().text()});
     } else {
-        pass_on_order(from, what);
+        post(events::request_received{who, what});
     }
 }
 
-void node_daemon::pass_on_order(node_id from, const supervision::message& what) {
-    if (const auto* const restart = std::get_if<supervision::restart_order>(&what)) {
-        orders_.received(*restart);
-    } else if (const auto* const reboot = std::get_if<supervision::reboot_order>(&what)) {
-        orders_.received(*reboot);
-    } else if (const auto* const outcome = std::get_if<supervision::order_result>(&what)) {
-        orders_.received(*outcome);
-    } else if (const auto* const notices = std::get_if<supervision::notices>(&what)) {
-        notifier_.received(*notices);
-    } else if (const auto* const handled = std::get_if<supervision::notices_handled>(&what)) {
-        notifier_.received(from, *handled);
+void node_daemon::problem(const std::string& what) {
+    log_error(what);
+}
+
+// --- effects ---
+
+void node_daemon::carry_out(const effects::store_ledger& order) {
+    const auto saved = store_.save(order.state, order.format);
+    if (!saved) {
+        log_error(saved.error().text());
+    }
+    deferred_.add(
+        [this, is_durable = saved.has_value()] { post(events::ledger_stored{is_durable}); });
+}
+
+// One write serves all resources that lose their peer together.
+void node_daemon::carry_out(const effects::store_dropped_link& order) {
+    if (dropped_.empty()) {
+        deferred_.add([this] {
+            if (const auto kept = store_.keep_dropped(std::exchange(dropped_, {})); !kept) {
+                log_error(kept.error().text());
+            }
+        });
+    }
+    dropped_[order.resource] = order.is_dropped;
+}
+
+void node_daemon::carry_out(const effects::store_notes& order) {
+    if (const auto kept = store_.keep_notes(supervision::encode(order.notes)); !kept) {
+        log_error(kept.error().text());
     }
 }
 
-// Without encryption anybody on the network could send files and commands for root.
-void node_daemon::received(node_id from, const apply::message& what) {
-    if (!cluster_.is_encrypted) {
-        return;
-    }
-    versions_.received(what);
-    files_.received(from, what);
+void node_daemon::carry_out(const effects::run_command& order) {
+    deferred_.add([this, order] {
+        commands_.run(order.resource, order.what,
+                      [this, number = order.number](const arbiter::command_end& how) {
+                          post(events::command_ended{number, how});
+                      });
+    });
 }
 
-void node_daemon::follow_maintenance(const std::string& resource) {
-    if (notes_.follow_maintenance(resource, supervisor_.health())) {
-        supervisor_.publish();
+void node_daemon::carry_out(const effects::run_task& order) {
+    using task = effects::run_task::kind;
+    const auto ended = [this, number = order.number](const result<std::string>& output) {
+        post(events::task_ended{number, output});
+    };
+    const auto done = [ended](const result<>& how) {
+        ended(how.map([] { return std::string(); }));
+    };
+    switch (order.what) {
+    case task::store_standby:
+    case task::clear_standby:
+        return done(store_.keep_standby(order.what == task::store_standby));
+    case task::read_file:
+        return ended(read_file_unchanged(order.input));
+    case task::check_version:
+        return version_checks_.run("check", order.input, ended);
+    case task::node_task:
+        return node_tasks_.run("task", order.input, ended);
+    case task::sync_services:
+        return services_.sync(order.input, done);
+    case task::reboot:
+        reboot_ = std::make_unique<child_process>(
+            env_.loop, program{{"systemctl", "reboot"}, {}, {}, std::chrono::seconds(60)},
+            child_process::hooks{{}, [done](const child_end& end) {
+                                     done(end.exit_code == 0 ? result<>{} : fail(end.text()));
+                                 }});
     }
 }
 
-void node_daemon::committed(const std::string& resource) {
-    if (!resource.empty()) {
-        follow_maintenance(resource);
-        resources_.committed(resource);
-        if (resource == arbiter::configuration_record) {
-            versions_.look();
-        }
-        wishes_.look();
-    }
-    requests_.look();
-}
-
-void node_daemon::changed() {
-    if (std::exchange(is_change_queued_, true)) {
-        return;
-    }
-    // Each pass visits all resources, so with many of them it takes more changes at once.
-    constexpr std::chrono::milliseconds delay_per_hundred{5};
-    if (const auto hundreds = static_cast<int>(resources_.all().size() / 100); hundreds != 0) {
-        pass_on_later_.set(hundreds * delay_per_hundred);
+void node_daemon::carry_out(const effects::set_timer& order) {
+    if (order.when == arbiter::never) {
+        timer_.cancel();
     } else {
-        deferred_.add([this] { pass_on_changes(); });
+        timer_.set(std::chrono::nanoseconds(order.when - std::min(order.when, boot_time())));
     }
 }
 
-void node_daemon::pass_on_changes() {
-    is_change_queued_ = false;
-    // A report in the oldest format would lack the rules of the placement.
-    const bool can_report = group_.is_member() && arbiter_.book().knows_format();
-    if (const auto news = can_report ? resources_.news() : std::nullopt) {
-        group_.broadcast(*news);
-    }
-    for (const supervision::failover& each : notes_.time_failovers(supervisor_)) {
+void node_daemon::carry_out(const effects::log& order) {
+    order.is_error ? log_error(order.line) : log_notice(order.line);
+}
+
+void node_daemon::carry_out(const effects::state_changed& news) {
+    for (const supervision::failover& each : news.failovers) {
         notifier_.failed_over(each);
     }
-    notes_.keep_doubts();
     notifier_.verdicts_may_differ();
     wishes_.look();
-    requests_.look();
-}
-
-void node_daemon::look_at_all() {
-    engines_.majority_may_differ();
-    resources_.look();
-}
-
-std::string node_daemon::status() const {
-    return status_text({cluster_, resources_, corosync_.now(), fencing_.fencer().facts(),
-                        configuration_.reports_on(engines_.events().lost_disks()), supervisor_,
-                        notes_.history()});
+    versions_.look();
+    probes_.follow_pacemaker_devices();
 }
 
 } // namespace lockstep::daemon

@@ -1,40 +1,33 @@
-// lockstepd on one node. This class only connects the parts in daemon/lockstepd, each of which has
-// one job, and tells them of each other's events in the right order.
+// lockstepd on one node: the host of the core (daemon/core/node_core.hpp). Its parts turn what they
+// see into events, and this class passes each effect to the part that carries it out.
 #pragma once
 
+#include <deque>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 
-#include "daemon/base/loop/timer.hpp"
-#include "daemon/lockstepd/arbiter_host.hpp"
 #include "daemon/lockstepd/control/server.hpp"
 #include "daemon/lockstepd/corosync_listener.hpp"
 #include "daemon/lockstepd/engine_listener.hpp"
-#include "daemon/lockstepd/node_notes.hpp"
 #include "daemon/lockstepd/notifier.hpp"
 #include "daemon/lockstepd/pacemaker_wishes.hpp"
-#include "daemon/lockstepd/request_router.hpp"
-#include "daemon/lockstepd/resource_host.hpp"
 #include "daemon/lockstepd/service_manager.hpp"
 
 namespace lockstep::daemon {
 
 node_names node_names_of(const corosync::cluster_settings& cluster);
 
-class node_daemon {
+class node_daemon final : control_user {
 public:
-    struct owner {
-        service_manager& manager;
-        std::function<void()> restart; // replaces this object, after the caller has returned
-    };
-
-    // `kept`: the state in `store`, which has adopted the names of `cluster`.
+    // `kept`: the state in `store`, which has adopted the names of `cluster`. `restart` replaces
+    // this object, after the caller has returned.
     // An error: what it needs to begin is not there, and nothing was begun.
     static result<std::unique_ptr<node_daemon>>
     start(qb_loop_t* loop, daemon_settings settings, state_directory store,
           const std::optional<arbiter::ledger_state>& kept, corosync::cluster_settings cluster,
-          owner by);
+          service_manager& manager, std::function<void()> restart);
 
     // Reads the configuration again. An error: it is as it was.
     result<> reload();
@@ -42,60 +35,61 @@ public:
     bool follow_corosync();
 
 private:
-    node_daemon(qb_loop_t* loop, daemon_settings settings, state_directory store,
-                const std::optional<arbiter::ledger_state>& kept,
-                corosync::cluster_settings cluster, owner by);
+    node_daemon(qb_loop_t* loop, daemon_settings settings, state_directory store, core_start found,
+                service_manager& manager, std::function<void()> restart);
     result<> begin();
-    node_environment environment(qb_loop_t* loop);
-    group_link::hooks group_hooks();
-    arbiter_host::hooks arbiter_hooks();
-    resource_host::hooks resource_hooks();
-    node_supervisor::parts supervisor_parts();
-    request_router::parts request_parts();
+    result<> read_configuration();
+    engines::command_settings command_settings();
 
-    void members_changed(const node_set& members);
-    void received(node_id from, const arbiter::message& what);
-    void received(node_id from, const supervision::message& what);
-    void received(node_id from, const apply::message& what);
-    void pass_on_order(node_id from, const supervision::message& what);
-    void committed(const std::string& resource);
-    void follow_maintenance(const std::string& resource);
-    // Something has changed that other daemons are told, or that a request waits for.
-    void changed();
-    void pass_on_changes();
-    void look_at_all();
-    std::string status() const;
+    // --- events ---
+    void post(const event& what);
+    void members_changed(const events::members_changed& what);
+    void received(const events::message_received& what);
+    void asked(client_number who, const request& what) override;
+    void left(client_number who) override { post(events::client_left{who}); }
+    void problem(const std::string& what) override;
 
-    const owner owner_;
+    // --- effects ---
+    void carry_out(const effects::store_ledger& order);
+    void carry_out(const effects::store_dropped_link& order);
+    void carry_out(const effects::store_notes& order);
+    void carry_out(const effects::send& order) { group_.send(order); }
+    void carry_out(const effects::run_command& order);
+    void carry_out(const effects::run_task& order);
+    void carry_out(const effects::order_services& order) { services_.carry_out(order); }
+    void carry_out(const effects::fence& order) { fencing_.fence(order); }
+    void carry_out(const effects::set_timer& order);
+    void carry_out(const effects::reply& order) { server_->reply(order.who, order.what); }
+    static void carry_out(const effects::log& order);
+    void carry_out(const effects::state_changed& news);
+
+    service_manager& manager_;
+    const std::function<void()> restart_;
     const daemon_settings settings_;
     state_directory store_;
-    corosync::cluster_settings cluster_;
     deferred_calls deferred_;
+    node_core core_;
     const node_environment env_;
-    bool is_change_queued_ = false;
-    loop_timer pass_on_later_{env_.loop, [this] { pass_on_changes(); }};
+    std::deque<effect> effects_;          // the first is being carried out
+    std::map<std::string, bool> dropped_; // links whose state is not on the disk yet
+    bool had_majority_ = false;
+    loop_timer timer_{env_.loop, [this] { post(events::timer_expired{}); }};
 
-    // A part's constructor uses only the parts above it.
+    // A part's constructor uses only the parts above it, and posts no event.
     group_link group_;
-    arbiter_host arbiter_host_;
-    arbiter::arbiter& arbiter_;
-    resource_host resource_host_;
-    local_resources& resources_;
+    engines::engine_commands commands_{env_.loop, command_settings()};
+    service_runner services_{env_};
     fencing_service fencing_;
-    fence_peer_calls fence_peer_;
-    node_configuration configuration_;
-    node_notes notes_;
-    version_follower versions_;
+    node_configuration configuration_{env_, fencing_};
+    version_follower versions_{env_, group_};
+    apply_helper version_checks_{env_};
+    apply_helper node_tasks_{env_};
     notifier notifier_;
-    engine_listener engines_;
-    pacemaker_wishes wishes_;
-    node_supervisor supervisor_;
-    corosync_listener corosync_;
-    pending_requests pending_;
-    placement_commands placement_;
-    remote_orders orders_;
-    apply_commands files_;
-    request_router requests_;
+    engine_listener engines_{env_, configuration_, [this] { wishes_.look_at_scores(); }};
+    pacemaker_wishes wishes_{env_, engines_.stream(), configuration_};
+    node_probes probes_{env_, {group_, commands_, services_, fencing_, configuration_, versions_}};
+    corosync_listener corosync_{env_, fencing_, probes_};
+    std::unique_ptr<child_process> reboot_;
     std::unique_ptr<control_server> server_;
 };
 

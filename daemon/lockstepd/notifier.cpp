@@ -5,9 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "daemon/base/log/log.hpp"
 #include "daemon/base/process/printable.hpp"
 #include "daemon/handlers/notice.hpp"
-#include "daemon/lockstepd/log.hpp"
 #include "daemon/lockstepd/random.hpp"
 
 namespace lockstep::daemon {
@@ -46,7 +46,7 @@ handlers::notice message_of(const std::string& cluster, const std::vector<notice
 } // namespace
 
 notifier::notifier(const node_environment& env, const local_resources& resources, group_link& group,
-                   const handlers::rules& rules, std::function<std::string()> status)
+                   const handlers::rules& rules, std::function<status::cluster_status()> status)
     : env_(env), resources_(resources), group_(group), rules_(rules), status_(std::move(status)),
       queue_(env.cluster.self), tick_(env.loop, [this] { tick(); }) {
     tick_.set(notifier_interval);
@@ -156,12 +156,9 @@ void notifier::watch_verdicts() {
     if (!is_wanted || !is_due) {
         return;
     }
-    if (auto cluster = status::parse_cluster_status(status_())) {
-        for (notice& each :
-             verdicts_.observe(status::verdicts_of({*std::move(cluster)}, {}, {}), boot_time())) {
-            each.text = fmt::format("{} reports: {}", env_.own_name(), each.text);
-            post(std::move(each));
-        }
+    for (notice& each : verdicts_.observe(status::verdicts_of({status_()}, {}, {}), boot_time())) {
+        each.text = fmt::format("{} reports: {}", env_.own_name(), each.text);
+        post(std::move(each));
     }
 }
 

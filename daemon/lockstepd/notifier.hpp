@@ -23,7 +23,7 @@ class notifier {
 public:
     // `rules` follows each reload.
     notifier(const node_environment& env, const local_resources& resources, group_link& group,
-             const handlers::rules& rules, std::function<std::string()> status);
+             const handlers::rules& rules, std::function<status::cluster_status()> status);
 
     // What has happened on this node.
     void failed_over(const supervision::failover& done);
@@ -57,7 +57,7 @@ private:
     const local_resources& resources_;
     group_link& group_;
     const handlers::rules& rules_;
-    const std::function<std::string()> status_;
+    const std::function<status::cluster_status()> status_;
     supervision::notice_queue queue_;
     supervision::notices unsent_; // a new group has not agreed on its format yet
     std::list<delivery> deliveries_;

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "daemon/lockstepd/log.hpp"
+#include "daemon/base/log/log.hpp"
 
 namespace lockstep::daemon {
 

@@ -35,10 +35,9 @@ bool is_lost(const std::string& told, const std::string& now) {
 
 } // namespace
 
-pacemaker_wishes::pacemaker_wishes(const node_environment& env, const local_resources& resources,
-                                   const engines::event_stream& events,
+pacemaker_wishes::pacemaker_wishes(const node_environment& env, const engines::event_stream& events,
                                    const node_configuration& configuration)
-    : env_(env), arbiter_(resources.node().arbiter), resources_(resources), events_(events),
+    : env_(env), events_(events),
       constraints_(env.loop,
                    {"Pacemaker's constraints",
                     {"lockstep-fence-handler", "follow"},
@@ -60,18 +59,18 @@ void pacemaker_wishes::look() {
 // Of what a majority has kept; or, of a resource without a record, that nothing is to be fenced.
 std::optional<std::string> pacemaker_wishes::constraint_wishes() const {
     std::string lines;
-    for (const auto& [name, served] : resources_.all()) {
+    for (const auto& [name, served] : env_.core.resources().all()) {
         if (served->is_mesh()) {
             continue; // its engines refuse whom a constraint would keep away
         }
-        if (!arbiter_.book().state().resources.contains(name)) {
+        if (!env_.core.book().state().resources.contains(name)) {
             const auto& engine = served->engine();
             if (engine && engine->connected && engine->up_to_date && engine->peer_up_to_date) {
                 lines += name + "\n";
             }
             continue;
         }
-        const auto* const record = arbiter_.book().committed_resource(name);
+        const auto* const record = env_.core.book().committed_resource(name);
         if (record == nullptr || record->removed || record->in_sync.empty()) {
             continue;
         }
@@ -94,7 +93,7 @@ std::optional<std::string> pacemaker_wishes::score_wishes() const {
     }
     std::string lines;
     for (const auto& [name, score] : *scores) {
-        const auto* const record = arbiter_.book().committed_resource(name);
+        const auto* const record = env_.core.book().committed_resource(name);
         const bool lacks_writes = record != nullptr && !record->removed &&
                                   !record->in_sync.empty() &&
                                   !record->in_sync.contains(env_.cluster.self);

@@ -12,8 +12,8 @@ namespace lockstep::daemon {
 
 class pacemaker_wishes {
 public:
-    pacemaker_wishes(const node_environment& env, const local_resources& resources,
-                     const engines::event_stream& events, const node_configuration& configuration);
+    pacemaker_wishes(const node_environment& env, const engines::event_stream& events,
+                     const node_configuration& configuration);
 
     // A record or an engine may have changed.
     void look();
@@ -24,8 +24,6 @@ private:
     std::optional<std::string> score_wishes() const;
 
     const node_environment& env_;
-    arbiter::arbiter& arbiter_;
-    const local_resources& resources_;
     const engines::event_stream& events_;
     pacemaker_follower constraints_;
     pacemaker_follower scores_;

@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "agent/drbdadm/handlers.hpp"
+#include "daemon/base/log/log.hpp"
 #include "daemon/lint/agents.hpp"
-#include "daemon/lockstepd/log.hpp"
 
 namespace lockstep::daemon {
 

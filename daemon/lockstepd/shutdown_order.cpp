@@ -2,7 +2,7 @@
 
 #include <filesystem>
 
-#include "daemon/lockstepd/log.hpp"
+#include "daemon/base/log/log.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/text_file.hpp"
 

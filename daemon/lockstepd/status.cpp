@@ -1,14 +1,12 @@
 #include "daemon/lockstepd/status.hpp"
 
 #include <array>
-#include <set>
 
 #include <nlohmann/json.hpp>
 
 #include "agent/status/forecast_json.hpp"
 #include "agent/status/mesh_json.hpp"
-#include "daemon/lockstepd/log.hpp"
-#include "daemon/resource/resource_report.hpp"
+#include "daemon/base/log/log.hpp"
 
 namespace lockstep::daemon {
 
@@ -18,17 +16,7 @@ using json = nlohmann::json;
 // For what each resource has: json's own braces make an array of each member first.
 using object = json::object_t;
 
-std::string_view word(arbiter::report::service_state is) {
-    constexpr std::array<std::string_view, 6> words = {"none",    "stopped",  "starting",
-                                                       "running", "stopping", "failed"};
-    return words.at(static_cast<std::size_t>(is));
-}
-
-std::string_view word(services::step_state is) {
-    constexpr std::array<std::string_view, 6> words = {"unknown", "stopped",  "starting",
-                                                       "running", "stopping", "failed"};
-    return words.at(static_cast<std::size_t>(is));
-}
+using status::cluster_status;
 
 json record_of(const arbiter::resource_record& record) {
     const auto node = [](const std::optional<node_id>& id) {
@@ -44,86 +32,39 @@ json record_of(const arbiter::resource_record& record) {
                   {"moving", record.moving}};
 }
 
-const supervision::takeover_outlook* outlook_on(const status_sources& from, node_id node,
-                                                const std::string& resource) {
-    const auto health = from.supervisor.health().find(node);
-    if (health == from.supervisor.health().end() || !health->second.takeovers.contains(resource)) {
-        return nullptr;
+json replica_of(const cluster_status::replica& each) {
+    json entry = object{{"id", each.id},
+                        {"name", each.node},
+                        {"checked", each.is_checked},
+                        {"running", each.is_running},
+                        {"primary", each.primary},
+                        {"up-to-date", each.is_up_to_date},
+                        {"connected", each.connected},
+                        {"able", each.able},
+                        {"services", each.services},
+                        {"trouble", each.trouble},
+                        {"trouble-kind", each.trouble_kind},
+                        {"forced", each.was_forced}};
+    if (each.primary) {
+        entry["unexamined"] = each.unexamined;
     }
-    return &health->second.takeovers.at(resource);
-}
-
-// A daemon of 0.3.0 sends a report, but examines no service.
-std::string unexamined_on(const status_sources& from, node_id node, const std::string& resource) {
-    const auto health = from.supervisor.health().find(node);
-    if (health == from.supervisor.health().end() || health->second == supervision::node_health{}) {
-        return "lockstepd has not reported yet";
+    if (each.resync_percent) {
+        entry["resync-percent"] = *each.resync_percent;
     }
-    const auto found = health->second.unexamined.find(resource);
-    return found != health->second.unexamined.end() ? found->second : "";
-}
-
-void add_health(const supervision::node_health& health, const std::string& resource, json& into) {
-    if (const auto found = health.quorums.find(resource); found != health.quorums.end()) {
-        into["quorum"] = found->second;
+    if (each.quorum != status::quorum_outlook{}) {
+        entry["quorum"] = each.quorum;
     }
-    if (health.doubts.contains(resource)) {
-        into["in-doubt"] = true;
+    if (each.is_in_doubt) {
+        entry["in-doubt"] = true;
     }
-}
-
-// Only the Primary knows the lag.
-void add_distant_copies(const status_sources& from, const std::string& resource,
-                        const placement::reports::of_nodes& reports, json& into) {
-    for (const auto& [node, reported] : reports) {
-        const auto health = from.supervisor.health().find(node);
-        if (health != from.supervisor.health().end() &&
-            health->second.distant_copies.contains(resource) &&
-            (reported.primary || !into.contains("distant-copies"))) {
-            into["distant-copies"] = health->second.distant_copies.at(resource);
-        }
-    }
-}
-
-// As each node's daemon has said.
-json nodes_of(const status_sources& from, const std::string& resource,
-              const placement::reports::of_nodes& reports) {
-    json all = json::array();
-    for (const auto& [node, reported] : reports) {
-        const auto* const outlook = outlook_on(from, node, resource);
-        all.emplace_back(
-            object{{"id", node},
-                   {"name", from.cluster.name_of(node)},
-                   {"checked", outlook != nullptr && outlook->is_checked},
-                   {"running", reported.running},
-                   {"primary", reported.primary},
-                   {"up-to-date", reported.up_to_date},
-                   {"connected", reported.connected},
-                   {"able", reported.able},
-                   {"services", word(reported.services)},
-                   {"trouble", reported.trouble.text()},
-                   {"trouble-kind", reported.trouble.word()},
-                   {"forced", reported.trouble.forced != arbiter::trouble::force::none}});
-        if (reported.primary) {
-            all.back()["unexamined"] = unexamined_on(from, node, resource);
-        }
-        if (const auto health = from.supervisor.health().find(node);
-            !reported.up_to_date && health != from.supervisor.health().end() &&
-            health->second.resyncs.contains(resource)) {
-            all.back()["resync-percent"] = health->second.resyncs.at(resource);
-        }
-        if (from.supervisor.health().contains(node)) {
-            add_health(from.supervisor.health().at(node), resource, all.back());
-        }
-    }
-    return all;
+    return entry;
 }
 
 json services_of(const local_resource& resource) {
     json steps = json::array();
     for (const services::step_facts& each : resource.services().steps) {
         steps.push_back({{"name", each.name},
-                         {"state", word(each.state)},
+                         {"state", name_of(each.state)},
                          {"restarts", each.restarts},
                          {"problem", each.problem}});
     }
@@ -153,139 +94,70 @@ json lost_disks_of(const status_sources& from, const std::string& resource) {
     return all;
 }
 
-// The scheduler on one node cannot know that Pacemaker hangs on another.
-void add_outlook(const status_sources& from, const std::string& name, json& into) {
-    const supervision::takeover_outlook* const outlook = from.supervisor.outlook_of(name);
-    if (outlook == nullptr) {
-        return;
+void add_details(const status_sources& from, const local_resource& here, json& into) {
+    if (here.engine()) {
+        into["engine"] = engine_of(*here.engine());
     }
-    into["promotion"] = outlook->promotion;
-    into["protects"] = outlook->protects;
-    if (auto forecast = outlook->pacemaker) {
-        for (const node_id each : from.resources.node().arbiter.book().members()) {
-            if (const auto* const its = outlook_on(from, each, name);
-                forecast->unknown.empty() && its != nullptr && its->pacemaker) {
-                forecast->unknown = its->pacemaker->unknown;
-            }
-        }
-        into["pacemaker"] = *forecast;
-    }
+    const explanation why = explain(from.core.resources().known_of(here.name()));
+    into["state"] = here.state().name();
+    into["waits-for"] = why.word;
+    into["explanation"] = why.why;
+    into["failed-disks"] = lost_disks_of(from, here.name());
+    into["services"] = services_of(here);
+    into["settling-ms"] = here.settling_time() / std::chrono::milliseconds(1);
 }
 
-json resource_of(const status_sources& from, const std::string& name) {
-    known_of_resource known =
-        from.resources.known_of(name, [&from](node_id node) { return from.cluster.name_of(node); });
-    known.quorum_device = from.cluster.quorum.device_host;
-    json entry = {{"name", name}, {"nodes", nodes_of(from, name, known.reports)}};
-    if (known.record != nullptr) {
-        entry["record"] = record_of(*known.record);
+json resource_of(const status_sources& from, const cluster_status::resource& each) {
+    json entry =
+        object{{"name", each.name}, {"nodes", json::array()}, {"maintenance", each.maintenance}};
+    const auto add_if = [&entry](bool is_given, const char* key, const auto& value) {
+        if (is_given) {
+            entry[key] = value;
+        }
+    };
+    for (const cluster_status::replica& replica : each.replicas) {
+        entry["nodes"].push_back(replica_of(replica));
     }
-    if (known.record == nullptr && known.is_recorded) {
-        entry["last-record"] =
-            record_of(from.resources.node().arbiter.book().state().resources.at(name));
+    if (const auto* const record = from.core.node().last_record(each.name)) {
+        entry[each.recorded ? "record" : "last-record"] = record_of(*record);
     }
-    entry["maintenance"] =
-        from.supervisor.health().at(from.cluster.self).maintenance.contains(name);
-    add_outlook(from, name, entry);
-    add_distant_copies(from, name, known.reports, entry);
-    const auto found = from.resources.all().find(name);
-    if (found == from.resources.all().end()) {
-        return entry;
+    add_if(!each.promotion.empty(), "promotion", each.promotion);
+    add_if(!each.promotion.empty(), "protects", each.protects);
+    add_if(!each.distant_copies.empty(), "distant-copies", each.distant_copies);
+    add_if(each.has_all_hosts.has_value(), "has-all-hosts", each.has_all_hosts.value_or(false));
+    add_if(!each.group.empty(), "group", each.group);
+    add_if(!each.needs.empty(), "needs", each.needs);
+    add_if(!each.successor.empty(), "successor", each.successor);
+    add_if(!each.takeover_obstacle.empty(), "takeover-obstacle", each.takeover_obstacle);
+    if (each.pacemaker) {
+        entry["pacemaker"] = *each.pacemaker;
     }
-    const local_resource& here = *found->second;
-    if (here.engine()) {
-        entry["engine"] = engine_of(*here.engine());
+    if (each.engine) {
+        entry["health"] = object{{"urgency", static_cast<int>(each.engine->how)},
+                                 {"sentence", each.engine->sentence},
+                                 {"warning", each.engine->warning}};
     }
-    if (const auto seen = from.supervisor.engine_health(name)) {
-        entry["health"] = object{{"urgency", static_cast<int>(seen->how)},
-                                 {"sentence", seen->sentence},
-                                 {"warning", seen->warning}};
+    if (const auto& all = from.core.resources().all(); all.contains(each.name)) {
+        add_details(from, *all.at(each.name), entry);
     }
-    const explanation why = explain(known);
-    entry["promotion"] = name_of(known.by);
-    entry["protects"] = known.protects && !known.two_primaries;
-    if (here.is_mesh()) {
-        entry["has-all-hosts"] = has_all_hosts(here);
-    }
-    entry["waits-for"] = why.word;
-    entry["explanation"] = why.why;
-    entry["failed-disks"] = lost_disks_of(from, name);
-    entry["services"] = services_of(here);
-    const auto settling =
-        std::chrono::duration_cast<std::chrono::milliseconds>(here.settling_time());
-    entry["settling-ms"] = settling.count();
     return entry;
 }
 
-// What the relations make of the loss of each Primary, by the function that would then decide.
-void add_relations(const status_sources& from, json& resources) {
-    const cluster_placement& plan = from.resources.node().plan;
-    if (!plan.has_joint_decisions()) {
-        return;
-    }
-    std::map<node_id, placement::plan> after_loss;
-    for (json& entry : resources) {
-        const std::string name = entry.at("name");
-        if (const std::string& group = plan.of(name).group; !group.empty()) {
-            entry["group"] = group;
-        }
-        const auto index = plan.input().index_of(name);
-        if (index) {
-            const arbiter::placement_rules& rules = plan.input().resources[*index].rules;
-            for (const auto* const list : {&rules.with, &rules.after}) {
-                for (const std::string& each : *list) {
-                    entry["needs"].push_back(each);
-                }
-            }
-        }
-        const auto primary = index ? plan.input().online_primary(*index) : std::nullopt;
-        if (!primary || !plan.input().resources[*index].is_placed()) {
-            continue;
-        }
-        if (!after_loss.contains(*primary)) {
-            after_loss[*primary] = placement::plan_cluster(plan.input().without(*primary));
-        }
-        const placement::decision& then = after_loss.at(*primary).at(name);
-        if (then.will_run) {
-            entry["successor"] = from.cluster.name_of(then.chosen.node.value_or(*primary));
-        } else {
-            entry["takeover-obstacle"] = obstacle_in(then);
-        }
-    }
-}
-
-json cluster_nodes(const status_sources& from, const arbiter::cluster_record& record) {
-    const arbiter::ledger& book = from.resources.node().arbiter.book();
+json voters_of(const cluster_status& cluster) {
+    constexpr std::array<std::string_view, 4> answers = {"", "no", "if-fenced", "yes"};
     json all = json::array();
-    for (const auto& [node, votes] : record.nodes) {
-        const auto health = from.supervisor.health().find(node);
-        all.push_back(
-            {{"id", node},
-             {"standby", health != from.supervisor.health().end() && health->second.standby},
-             {"name", from.cluster.name_of(node)},
-             {"votes", votes},
-             {"dispensable", book.would_decide_without(node, false)  ? "yes"
-                             : book.would_decide_without(node, true) ? "if-fenced"
-                                                                     : "no"},
-             {"here", book.members().contains(node)}});
-        if (const auto fencing = from.supervisor.fencing_of(node); fencing.is_complete) {
-            all.back()["fenceable"] = fencing.has_means;
+    for (const cluster_status::voter& each : cluster.voters) {
+        all.push_back({{"id", each.id},
+                       {"standby", each.standby},
+                       {"name", each.name},
+                       {"votes", each.votes},
+                       {"dispensable", answers.at(static_cast<std::size_t>(each.is_dispensable))},
+                       {"here", each.here}});
+        if (each.is_fencing_confirmed) {
+            all.back()["fenceable"] = each.can_be_fenced;
         }
     }
     return all;
-}
-
-json quorum_device_of(const status_sources& from) {
-    const std::string& host = from.cluster.quorum.device_host;
-    const arbiter::quorum_device& device = from.resources.node().arbiter.book().device();
-    const bool counts = device.may_take_vote() || device.has_vote();
-    std::string problem = corosync::why_device_is_ignored(from.cluster);
-    if (problem.empty() && !counts) {
-        problem = "The quorum device " + host +
-                  " counts only if both nodes are connected to it, and run lockstepd 0.3.0 or "
-                  "later: see corosync-qdevice-tool -s on each";
-    }
-    return object{{"host", host}, {"counts", counts}, {"problem", problem}};
 }
 
 json fencing_of(const fencing::fencing_facts& facts) {
@@ -313,23 +185,16 @@ json fencing_of(const fencing::fencing_facts& facts) {
     return all;
 }
 
-json fault_of(const std::string& node, const supervision::fault& what) {
-    return object{{"node", node},
-                  {"part", what.part},
-                  {"resource", what.resource},
-                  {"text", what.text},
-                  {"remedy", what.remedy},
-                  {"kind", what.kind},
-                  {"ended", what.level == supervision::severity::recovered}};
-}
-
-json faults_of(const status_sources& from, bool warnings) {
-    using supervision::severity;
+json faults_of(const std::vector<cluster_status::fault>& faults) {
     json all = json::array();
-    for (const auto& [node, what] : from.supervisor.faults()) {
-        if (warnings == (what.level != severity::failed)) {
-            all.push_back(fault_of(from.cluster.name_of(node), what));
-        }
+    for (const cluster_status::fault& each : faults) {
+        all.emplace_back(object{{"node", each.node},
+                                {"part", each.part},
+                                {"resource", each.resource},
+                                {"text", each.text},
+                                {"remedy", each.remedy},
+                                {"kind", each.kind},
+                                {"ended", each.has_ended}});
     }
     return all;
 }
@@ -376,7 +241,7 @@ std::string blocked_status_text(const corosync::cluster_settings& cluster,
          {"members", "last-nodes", "faults", "warnings", "history", "resources"}) {
         text[list] = json::array();
     }
-    text["faults"].push_back(fault_of(name, fault));
+    text["faults"] = faults_of({{name, fault.part, fault.resource, fault.text, fault.remedy}});
     for (const auto& [resource, record] : state.resources) {
         if (!record.removed) {
             text["resources"].emplace_back(object{{"name", resource},
@@ -389,54 +254,39 @@ std::string blocked_status_text(const corosync::cluster_settings& cluster,
 }
 
 std::string status_text(const status_sources& from) {
-    arbiter::ledger& book = from.resources.node().arbiter.book();
-    json text = {{"node", from.cluster.self},
-                 {"name", from.cluster.name_of(from.cluster.self)},
-                 {"members", book.members()},
-                 {"majority", book.open()},
-                 {"view", book.view()},
-                 {"votes", book.state().votes},
-                 {"standby", from.resources.is_leaving()}};
-    if (from.resources.node().leaving == departure::leaves) {
+    const arbiter::ledger& book = from.core.book();
+    json text = {{"node", from.core.node().self},  {"name", from.cluster.self},
+                 {"members", book.members()},      {"majority", from.cluster.majority},
+                 {"view", from.cluster.view},      {"votes", book.state().votes},
+                 {"standby", from.cluster.standby}};
+    if (from.cluster.leaves) {
         text["leaves"] = true;
     }
-    if (from.membership) {
-        text["corosync"] = {{"quorate", from.membership->quorate},
-                            {"nodes", from.membership->nodes}};
+    if (const auto& membership = from.core.health().corosync(); !membership.nodes.empty()) {
+        text["corosync"] = {{"quorate", membership.is_quorate}, {"nodes", membership.nodes}};
     }
-    if (!from.cluster.quorum.device.empty()) {
-        text["quorum-device"] = quorum_device_of(from);
+    if (const auto& quorum = from.core.node().cluster.quorum; !quorum.device.empty()) {
+        text["quorum-device"] =
+            object{{"host", quorum.device_host},
+                   {"counts", book.device().may_take_vote() || book.device().has_vote()},
+                   {"problem", from.cluster.quorum_device}};
     }
     text["fencing"] = fencing_of(from.fencing);
-    if (const auto& armed = from.supervisor.watchdog()) {
+    if (const auto& armed = from.watchdog) {
         text["watchdog"] =
             object{{"device", armed->device},
                    {"timeout-s", armed->timeout_s ? json(*armed->timeout_s) : json()},
                    {"nowayout", armed->nowayout ? json(*armed->nowayout) : json()},
                    {"explanation", armed->text()}};
     }
-    if (const auto* const record = book.committed_cluster()) {
-        text["nodes"] = cluster_nodes(from, *record);
-    } else {
-        text["last-nodes"] = cluster_nodes(from, book.state().cluster);
-    }
-    text["faults"] = faults_of(from, false);
-    text["warnings"] = faults_of(from, true);
-    text["history"] = history_of(from.history);
-    std::set<std::string> names;
-    for (const auto& [name, record] : book.state().resources) {
-        if (!record.removed) {
-            names.insert(name);
-        }
-    }
-    for (const auto& [name, resource] : from.resources.all()) {
-        names.insert(name);
-    }
+    text[book.committed_cluster() != nullptr ? "nodes" : "last-nodes"] = voters_of(from.cluster);
+    text["faults"] = faults_of(from.cluster.faults);
+    text["warnings"] = faults_of(from.cluster.warnings);
+    text["history"] = history_of(from.core.notes().history());
     text["resources"] = json::array();
-    for (const std::string& name : names) {
-        text["resources"].push_back(resource_of(from, name));
+    for (const cluster_status::resource& each : from.cluster.resources) {
+        text["resources"].push_back(resource_of(from, each));
     }
-    add_relations(from, text["resources"]);
     if (const auto applied = arbiter::configuration_in(book.state()); applied.number != 0) {
         text["configuration-version"] = applied.number;
     }

@@ -1,30 +1,26 @@
 // What a daemon knows, as a JSON text for `lockstep status`.
 #pragma once
 
-#include <functional>
-#include <map>
-#include <memory>
+#include <deque>
 #include <optional>
 #include <string>
 #include <vector>
 
-#include "daemon/cluster/corosync/membership.hpp"
-#include "daemon/cluster/corosync/settings_reader.hpp"
+#include "agent/status/cluster_status.hpp"
+#include "daemon/core/node_core.hpp"
 #include "daemon/fencing/facts.hpp"
 #include "daemon/lockstepd/disk_report.hpp"
-#include "daemon/lockstepd/node_supervisor.hpp"
-#include "daemon/resource/local_resources.hpp"
+#include "daemon/lockstepd/health/watchdog.hpp"
 
 namespace lockstep::daemon {
 
+// All that a verdict depends on is in `cluster`. The rest gives details.
 struct status_sources {
-    const corosync::cluster_settings& cluster;
-    const local_resources& resources;
-    const std::optional<corosync::membership_view>& membership; // none while corosync is gone
+    const node_core& core;
+    status::cluster_status cluster;
     fencing::fencing_facts fencing;
     std::vector<disk_report> lost_disks; // of this node
-    const node_supervisor& supervisor;
-    const std::deque<supervision::failover>& history;
+    std::optional<probes::watchdog_facts> watchdog;
 };
 
 std::string status_text(const status_sources& from);

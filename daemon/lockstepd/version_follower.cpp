@@ -7,9 +7,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/base/log/log.hpp"
 #include "daemon/base/process/printable.hpp"
 #include "daemon/lockstepd/configuration_watch.hpp"
-#include "daemon/lockstepd/log.hpp"
 
 namespace lockstep::daemon {
 
@@ -25,11 +25,9 @@ static std::string some_of(const std::vector<std::string>& paths) {
         paths.size() > named_max ? fmt::format(" and {} more", paths.size() - named_max) : ""));
 }
 
-version_follower::version_follower(const node_environment& env, local_resources& resources,
-                                   group_link& group, std::function<result<>()> reload)
-    : env_(env), resources_(resources), book_(resources.node().arbiter.book()), group_(group),
-      reload_(std::move(reload)), store_(env.store.path()), helper_(env), reconnection_(env),
-      tick_(env.loop, [this] { tick(); }) {}
+version_follower::version_follower(const node_environment& env, group_link& group)
+    : env_(env), book_(env.core.book()), group_(group), store_(env.store.path()), helper_(env),
+      reconnection_(env), tick_(env.loop, [this] { tick(); }) {}
 
 apply::root_files version_follower::roots() const {
     return {env_.settings.config_file, env_.settings.policy_file};
@@ -41,7 +39,7 @@ void version_follower::begin() {
     }
     const apply::progress reached = store_.load_progress();
     if (reached.id != 0 && reached.reached != install_phase::writing) {
-        resources_.set_loaded_configuration(reached.id);
+        env_.post(events::version_loaded{reached.id});
         installed_ = store_.load(reached.id).value_or(apply::version{});
         finished_ = reached.reached == install_phase::adjusted ? reached.id : 0;
     }
@@ -88,7 +86,7 @@ void version_follower::installed(arbiter::configuration_version chosen,
         replaced_ = chosen.number > 1 ? text : "";
     }
     // The error of a reload may quote a secret, so only the log has it.
-    if (!how || !reload_()) {
+    if (!how || !env_.reload()) {
         is_busy_ = false;
         is_pausing_ = true;
         problem_ =
@@ -101,7 +99,7 @@ void version_follower::installed(arbiter::configuration_version chosen,
     installed_ = store_.load(chosen.id).value_or(apply::version{});
     stamps_.clear();
     differing_.clear();
-    resources_.set_loaded_configuration(chosen.id);
+    env_.post(events::version_loaded{chosen.id});
     helper_.run("adjust", {},
                 [this, chosen](const result<std::string>& end) { adjusted(chosen, end); });
 }
@@ -111,9 +109,7 @@ void version_follower::adjusted(arbiter::configuration_version chosen,
     is_busy_ = false;
     finished_ = chosen.id;
     adjust_problem_ = how ? "" : printable_line(how.error().what);
-    for (const auto& [name, resource] : resources_.all()) {
-        resource->renew_services();
-    }
+    env_.post(events::version_loaded{chosen.id, true});
     if (const auto saved = store_.save_progress(
             {chosen.id, store_.load_progress().previous, install_phase::adjusted});
         !saved) {
@@ -205,7 +201,7 @@ void version_follower::compare_files() {
 std::vector<supervision::fault> version_follower::faults() const {
     constexpr auto degraded = supervision::severity::degraded;
     std::vector<supervision::fault> all;
-    if (resources_.node().is_behind() && !problem_.empty()) {
+    if (env_.core.node().is_behind() && !problem_.empty()) {
         all.push_back(
             {"configuration", "",
              fmt::format("the node takes nothing over, because it lacks version {} of the "

@@ -3,7 +3,6 @@
 // reload, this node takes no resource over. It also reports files that differ from that version.
 #pragma once
 
-#include <functional>
 #include <set>
 #include <string>
 #include <vector>
@@ -12,18 +11,16 @@
 #include "daemon/config/installation.hpp"
 #include "daemon/lockstepd/apply_helper.hpp"
 #include "daemon/lockstepd/group_link.hpp"
-#include "daemon/resource/local_resources.hpp"
 
 namespace lockstep::daemon {
 
 class version_follower {
 public:
-    version_follower(const node_environment& env, local_resources& resources, group_link& group,
-                     std::function<result<>()> reload);
+    version_follower(const node_environment& env, group_link& group);
 
     // Before the daemon reads its configuration for the first time.
     void begin();
-    // After a commit of the configuration's record, or the arrival of a version.
+    // After a change in the core, or the arrival of a version.
     void look();
     void received(const apply::message& what);
     // The administrator has reloaded, as the remedies of these warnings ask.
@@ -46,10 +43,8 @@ private:
     apply::root_files roots() const;
 
     const node_environment& env_;
-    local_resources& resources_;
     const arbiter::ledger& book_;
     group_link& group_;
-    const std::function<result<>()> reload_;
     const apply::version_store store_;
     apply_helper helper_;
     apply_helper reconnection_;

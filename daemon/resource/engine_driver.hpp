@@ -6,34 +6,37 @@
 #include <string>
 
 #include "daemon/arbiter/arbiter.hpp"
-#include "daemon/resource/node_ports.hpp"
+#include "daemon/resource/outbox.hpp"
 
 namespace lockstep::daemon {
 
 class engine_driver {
 public:
-    engine_driver(arbiter::arbiter& arbiter, node_ports& ports, std::string resource,
-                  engines::engine_commands::on_end promotion_ended);
+    engine_driver(arbiter::arbiter& arbiter, outbox& out, std::string resource,
+                  outbox::command_call promotion_ended);
 
     void obey(arbiter::engine_command what);
-    // An engine does not outdate its disk while it takes the link for intact. The ping ends a dead
-    // connection first. The Primary's writes wait meanwhile, so a hung engine counts as a failure.
-    void ping_and_outdate();
     // `ended` is not called after this object has been destroyed.
-    void run(engines::command what, engines::engine_commands::on_end ended);
-    void disk_changed(bool is_up_to_date);
+    void run(arbiter::engine_command what, outbox::command_call ended);
+    // It writes back the file systems of the services, within a time limit.
+    void sync(outbox::task_call ended);
+    void engine_changed(const arbiter::engine_facts& now);
+    void set_disk_hangs(bool hangs) { disk_hangs_ = hangs; }
     void timer();
     arbiter::instant wakes() const;
 
 private:
-    void obeyed(arbiter::engine_command what, const engines::command_end& how);
+    void send_command(arbiter::engine_command what);
+    void ping_and_outdate();
+    void obeyed(arbiter::engine_command what, const arbiter::command_end& how);
     void wake_at(arbiter::instant& alarm, arbiter::instant when);
 
     arbiter::arbiter& arbiter_;
-    node_ports& ports_;
+    outbox& out_;
     const std::string resource_;
-    const engines::engine_commands::on_end promotion_ended_;
-    bool is_up_to_date_ = false;
+    const outbox::command_call promotion_ended_;
+    arbiter::engine_facts engine_;
+    bool disk_hangs_ = false;
     bool is_pinging_ = false;
     arbiter::instant ping_ends_by_ = arbiter::never;
     // The arbiter repeats a failed command at once, so it learns of the failure only then.

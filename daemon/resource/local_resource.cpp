@@ -31,8 +31,8 @@ constexpr unsigned promotions_tried = 3;
 
 local_resource::local_resource(node_situation& node, resource_terms terms)
     : node_(node), terms_(std::move(terms)),
-      driver_(node.arbiter, node.ports, name(), [this](const auto& how) { promotion_ended(how); }),
-      services_(node.ports, name(), terms_.policy.services) {
+      driver_(node.arbiter, node.out, name(), [this](const auto& how) { promotion_ended(how); }),
+      services_(node.out, name(), terms_.policy.services) {
     node_.arbiter.serve(terms_.arbitration);
     node_.plan.set_own_rules(name(), terms_.rules());
     node_.relations.enter(*this);
@@ -137,12 +137,11 @@ bool local_resource::is_able() const {
 void local_resource::engine(const arbiter::engine_facts& reported) {
     const arbiter::engine_facts now = terms_.without_incomplete_data(reported);
     node_.arbiter.engine(name(), now);
-    driver_.disk_changed(now.up_to_date);
     if (is_mesh() && engine_ && engine_->up_to_date && !now.up_to_date) {
-        reconciled_by_ = node_.ports.now() + reconciled_within;
+        reconciled_by_ = node_.out.now() + reconciled_within;
     }
     if (now.primary && !is_serving()) {
-        promoted_at_ = node_.ports.now();
+        promoted_at_ = node_.out.now();
     }
     if (!now.primary) {
         take(resource_event::secondary);
@@ -154,6 +153,7 @@ void local_resource::engine(const arbiter::engine_facts& reported) {
         engine_->connected = now.mesh.connected != 0;
         engine_->peer_up_to_date = now.mesh.up_to_date != 0;
     }
+    driver_.engine_changed(*engine_);
     look();
 }
 
@@ -161,26 +161,13 @@ void local_resource::probed(const probed_facts& now) {
     if (now.maintenance != probed_.maintenance) {
         services_.repeat();
     }
+    driver_.set_disk_hangs(now.disk_hangs);
     if (std::exchange(probed_, now) != now) {
         look();
     }
 }
 
-void local_resource::obey(arbiter::engine_command what) {
-    // drbdadm would write to the detached disk, and all later commands would wait behind it.
-    if (what == arbiter::engine_command::outdate && probed_.disk_hangs && engine_ &&
-        !engine_->up_to_date && !engine_->maybe_up_to_date) {
-        node_.arbiter.outdated(name(), false);
-        return;
-    }
-    if (what == arbiter::engine_command::outdate && engine_ && engine_->connected) {
-        driver_.ping_and_outdate();
-        return;
-    }
-    driver_.obey(what);
-}
-
-void local_resource::promotion_ended(const engines::command_end& how) {
+void local_resource::promotion_ended(const arbiter::command_end& how) {
     if (how.good()) {
         failed_promotions_ = 0;
         look();
@@ -202,7 +189,7 @@ instant local_resource::wakes() const {
 }
 
 void local_resource::timer() {
-    const instant now = node_.ports.now();
+    const instant now = node_.out.now();
     driver_.timer();
     if (pause_.until() <= now && is_giving_up()) {
         pause_.extend(now);
@@ -221,7 +208,7 @@ void local_resource::timer() {
 // --- the state ---
 
 void local_resource::take(resource_event event) {
-    const auto next = state_.after(event, node_.ports.now());
+    const auto next = state_.after(event, node_.out.now());
     LOCKSTEP_CHECK(next.has_value());
     state_ = next.value_or(state_);
 }
@@ -245,7 +232,7 @@ placement::local_situation local_resource::situation() const {
     now.chosen = stays ? placement::choice{node_.self, placement::rule::stays} : chosen();
     now.is_barred = !stays && decision().is_barred;
     now.must_wait = !decision().follows.empty() || node_.is_behind();
-    now.majority = !lost || node_.ports.now() < *lost + majority_patience;
+    now.majority = !lost || node_.out.now() < *lost + majority_patience;
     now.decided = recorded != nullptr;
     now.holds = now.decided && recorded->primary == now.self;
     now.recorded = node_.last_record(name()) != nullptr;
@@ -292,19 +279,19 @@ resource_goal local_resource::with_patience(resource_goal due,
     }
     if (goal_waits_until_ == never) {
         goal_waits_until_ =
-            node_.ports.now() + (awaits_preferred ? preferred_starts_within : majority_patience);
+            node_.out.now() + (awaits_preferred ? preferred_starts_within : majority_patience);
     }
     const resource_goal meanwhile = is_to_serve() ? resource_goal::serve : resource_goal::idle;
-    return node_.ports.now() < goal_waits_until_ ? meanwhile : due;
+    return node_.out.now() < goal_waits_until_ ? meanwhile : due;
 }
 
 void local_resource::follow_goal(resource_goal next, bool was_asked) {
     const bool wants_role = next == resource_goal::promote;
     if (wants_role != (state_.goal() == resource_goal::promote)) {
-        node_.ports.note(fmt::format("resource {}: {}", name(),
-                                     wants_role     ? why_promoting(decision(), was_asked)
-                                     : is_primary() ? "this node is primary"
-                                                    : "the promotion of this node is cancelled"));
+        node_.out.note(fmt::format("resource {}: {}", name(),
+                                   wants_role     ? why_promoting(decision(), was_asked)
+                                   : is_primary() ? "this node is primary"
+                                                  : "the promotion of this node is cancelled"));
         node_.arbiter.want_primary(name(), wants_role, was_asked);
     }
     const bool was_blocked = state_.is<resource_states::blocked>();
@@ -316,7 +303,7 @@ void local_resource::follow_goal(resource_goal next, bool was_asked) {
 }
 
 void local_resource::look() {
-    changed_at_ = node_.ports.now();
+    changed_at_ = node_.out.now();
     if (!engine_ || gives_up_stop()) {
         return;
     }
@@ -346,8 +333,8 @@ void local_resource::look() {
         node_.arbiter.part(name(), true);
     }
     check_invariants();
-    node_.ports.wake_resources_at(wakes());
-    node_.ports.changed();
+    node_.out.wake_resources_at(wakes());
+    node_.out.changed();
     node_.relations.follow(*this);
 }
 
@@ -419,22 +406,28 @@ bool local_resource::gives_up_stop() {
 
 // Corosync there notices that it is cut off; then the services that others reach it by are stopped.
 std::chrono::nanoseconds local_resource::settling_time() const {
-    return node_.detection + nanoseconds(majority_patience) +
+    return node_.cluster.detection + nanoseconds(majority_patience) +
            services::reachable_after_stop(terms_.policy.services);
 }
 
-void local_resource::services_run() {
-    node_.doubts.erase(name());
-    pause_.services_started(node_.ports.now());
-    if (runs()) {
-        services_.end_restart();
+void local_resource::services_reported(const services::chain_facts& now, bool has_ended) {
+    const bool has_changed = services_.reported(now);
+    if (has_ended && now.state == chain_state::failed && now.failure) {
+        services_failed(*now.failure);
+        return;
     }
-    look();
-}
-
-void local_resource::services_stopped() {
-    services_.stop_ended(true);
-    look();
+    if (has_ended && now.state == chain_state::running) {
+        node_.doubts.erase(name());
+        pause_.services_started(node_.out.now());
+        if (runs()) {
+            services_.end_restart();
+        }
+    } else if (has_ended && now.state == chain_state::stopped) {
+        services_.stop_ended(true);
+    }
+    if (has_changed || has_ended) {
+        look();
+    }
 }
 
 void local_resource::services_failed(const services::chain_failure& how) {
@@ -456,7 +449,7 @@ void local_resource::services_failed(const services::chain_failure& how) {
     const bool was_planned = was_to_run && (services_.is_restarting() || !wants_services());
     services_.end_restart(because);
     if (how.during == services::verb::stop && was_planned) {
-        node_.ports.problem(fmt::format("resource {}: {}", name(), because));
+        node_.out.problem(fmt::format("resource {}: {}", name(), because));
         stop_failure_ = for_group;
         look();
         return;
@@ -471,15 +464,15 @@ void local_resource::services_failed(const services::chain_failure& how) {
 }
 
 void local_resource::pause_for(arbiter::trouble cause) {
-    const instant now = node_.ports.now();
+    const instant now = node_.out.now();
     if (node_.is_shutting_down) {
         pause_.forget_failures();
     }
     pause_.begin(std::move(cause), now);
-    node_.ports.problem(
+    node_.out.problem(
         fmt::format("resource {}: {}; tried again in {} s", name(), pause_.cause().text_of_cause(),
                     (pause_.until() - std::min(pause_.until(), now) + second - 1) / second));
-    node_.ports.wake_resources_at(pause_.until());
+    node_.out.wake_resources_at(pause_.until());
     look();
 }
 
@@ -526,10 +519,10 @@ void local_resource::follow_planned_move() {
 void local_resource::cancel_move(const std::string& because) {
     if (demoting_.empty()) {
         move_.cancel(because);
-        node_.ports.problem(fmt::format("resource {}: {}", name(), move_.cancellation()));
+        node_.out.problem(fmt::format("resource {}: {}", name(), move_.cancellation()));
     }
-    for (const asker who : std::exchange(demoting_, {})) {
-        node_.ports.refuse(who, because);
+    for (const client_number who : std::exchange(demoting_, {})) {
+        node_.out.refuse(who, because);
     }
     services_.repeat();
     look();
@@ -553,18 +546,18 @@ void local_resource::step_down() {
     } else {
         node_.arbiter.steps_down_by_hand(name());
     }
-    driver_.run(engines::command::demote,
-                [this](const engines::command_end& how) { stepped_down(how); });
+    driver_.run(arbiter::engine_command::demote,
+                [this](const arbiter::command_end& how) { stepped_down(how); });
 }
 
-void local_resource::stepped_down(const engines::command_end& how) {
+void local_resource::stepped_down(const arbiter::command_end& how) {
     if (how.good()) {
         take(resource_event::succeeded);
         if (!is_serving()) {
             take(resource_event::secondary);
         }
         node_.arbiter.demoted(name()); // the engine says so itself, unless it is Primary again
-        node_.ports.wake_resources_at(wakes());
+        node_.out.wake_resources_at(wakes());
         if (is_to_serve()) {
             look();
         }
@@ -575,7 +568,7 @@ void local_resource::stepped_down(const engines::command_end& how) {
     const arbiter::trouble cause{trouble_kind::demotion_failed, {}, printable_line(how.complaint)};
     if (!was_asked && is_planned_move() && !how.too_late && move_.note_refused_demotion()) {
         take(resource_event::refused);
-        node_.ports.wake_resources_at(wakes());
+        node_.out.wake_resources_at(wakes());
         return;
     }
     if (!was_asked && can_cancel_move()) {
@@ -583,8 +576,8 @@ void local_resource::stepped_down(const engines::command_end& how) {
         cancel_move(cause.text());
         return;
     }
-    for (const asker who : std::exchange(demoting_, {})) {
-        node_.ports.refuse(who, how.complaint);
+    for (const client_number who : std::exchange(demoting_, {})) {
+        node_.out.refuse(who, how.complaint);
     }
     // A promotion or a start that was called for meanwhile is called for again by look().
     if (state_.goal() == resource_goal::promote) {
@@ -610,11 +603,11 @@ void local_resource::escalate() {
         escalated_ = escalation::watchdog;
     } else if (escalated_ != escalation::forced_demotion && escalated_ != escalation::kill_engine) {
         escalated_ = escalation::forced_demotion;
-        services_.sync();
+        driver_.sync([this](const result<std::string>& how) { demote_by_force(how); });
     }
 }
 
-void local_resource::services_synced(const result<>& how) {
+void local_resource::demote_by_force(const result<std::string>& how) {
     if (escalated_ != escalation::forced_demotion) {
         return;
     }
@@ -623,35 +616,36 @@ void local_resource::services_synced(const result<>& how) {
         return;
     }
     using force = arbiter::trouble::force;
-    pause_.note_force(how ? force::after_sync : force::without_sync, node_.ports.now());
-    node_.ports.problem(fmt::format(
+    pause_.note_force(how ? force::after_sync : force::without_sync, node_.out.now());
+    node_.out.problem(fmt::format(
         "resource {}: the engine is demoted by force, so that another node can take over; {}",
         name(), how ? "its file systems were synced" : how.error().text()));
-    node_.ports.wake_resources_at(wakes());
-    node_.ports.changed();
+    node_.out.wake_resources_at(wakes());
+    node_.out.changed();
     node_.arbiter.steps_down(name(), true);
-    driver_.run(engines::command::demote_with_errors, [this](const engines::command_end& end) {
-        node_.arbiter.demoted(name());
-        escalated_ = end.good() ? escalated_ : escalation::kill_engine;
-        services_.repeat(); // a stop that waited for the device can succeed now
-        look();
-    });
+    driver_.run(arbiter::engine_command::demote_with_errors,
+                [this](const arbiter::command_end& end) {
+                    node_.arbiter.demoted(name());
+                    escalated_ = end.good() ? escalated_ : escalation::kill_engine;
+                    services_.repeat(); // a stop that waited for the device can succeed now
+                    look();
+                });
 }
 
 // --- requests ---
 
-void local_resource::promote(asker who) {
+void local_resource::promote(client_number who) {
     promoting_.insert(who);
     look();
 }
 
-void local_resource::demote(asker who) {
+void local_resource::demote(client_number who) {
     demoting_.insert(who);
     take(resource_event::retry); // whoever asks may have closed the device
     look();
 }
 
-void local_resource::forget(asker who) {
+void local_resource::forget(client_number who) {
     if (promoting_.erase(who) + demoting_.erase(who) != 0) {
         look();
     }
@@ -678,7 +672,7 @@ void local_resource::end_pause() {
         services_.renew(); // the attempt must not repeat the steps that were corrected
     }
     pause_.forget_failures();
-    pause_.cut_short(node_.ports.now());
+    pause_.cut_short(node_.out.now());
     timer();
 }
 

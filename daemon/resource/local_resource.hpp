@@ -59,22 +59,19 @@ public:
 
     void engine(const arbiter::engine_facts& now);
     void probed(const probed_facts& now);
-    // What the arbiter wants of the engine.
-    void obey(arbiter::engine_command what);
-    void services_run();
-    void services_stopped();
-    void services_failed(const services::chain_failure& how);
-    void services_synced(const result<>& how);
+    // `has_ended`: the last order has led to this state, or the services have failed.
+    void services_reported(const services::chain_facts& now, bool has_ended);
     // The record, the group or another node's report has changed.
     void look();
     void timer();
+    engine_driver& driver() { return driver_; } // it takes the arbiter's commands
 
     // --- requests ---
 
-    void promote(asker who);
-    void demote(asker who);
+    void promote(client_number who);
+    void demote(client_number who);
     // That client waits no longer.
-    void forget(asker who);
+    void forget(client_number who);
     // The node is about to leave its peers; or it stays, and may have left this one.
     void depart();
     void stay();
@@ -117,7 +114,7 @@ public:
 
     const service_control& control() const { return services_; }
     bool is_free_of_services() const { return services_.is_free(); }
-    services::chain_facts services() const { return services_.facts(); }
+    const services::chain_facts& services() const { return services_.facts(); }
     bool wants_services() const { return services_goal_ == services_goal::run; }
     bool waits_for_dependents() const {
         return services_goal_ == services_goal::stop_after_dependents;
@@ -157,9 +154,10 @@ private:
     void check_invariants() const;
 
     void serve();
+    void services_failed(const services::chain_failure& how);
     bool gives_up_stop();
     void pause_for(arbiter::trouble cause);
-    void promotion_ended(const engines::command_end& how);
+    void promotion_ended(const arbiter::command_end& how);
 
     bool is_kept() const;
     bool is_planned_move() const;
@@ -168,8 +166,9 @@ private:
     void cancel_move(const std::string& because);
     bool is_giving_up() const;
     void step_down();
-    void stepped_down(const engines::command_end& how);
+    void stepped_down(const arbiter::command_end& how);
     void escalate();
+    void demote_by_force(const result<std::string>& how);
 
     node_situation& node_;
     resource_terms terms_;
@@ -179,8 +178,8 @@ private:
     // What it has been told.
     std::optional<arbiter::engine_facts> engine_;
     probed_facts probed_;
-    std::set<asker> promoting_;
-    std::set<asker> demoting_;
+    std::set<client_number> promoting_;
+    std::set<client_number> demoting_;
     arbiter::instant changed_at_ = 0;
     arbiter::instant promoted_at_ = 0;
     bool has_seen_primary_ = false; // on any node, since this daemon started

@@ -11,12 +11,6 @@ namespace lockstep::daemon {
 
 using arbiter::instant;
 
-local_resources::local_resources(arbiter::arbiter& arbiter, node_ports& ports, node_id self,
-                                 std::string name, std::chrono::nanoseconds detection)
-    : node_{arbiter, ports, self, std::move(name), detection} {
-    node_.majority_lost = ports.now();
-}
-
 // --- which there are ---
 
 void local_resources::serve(resource_terms terms) {
@@ -61,12 +55,6 @@ void local_resources::engines_listed() {
     }
 }
 
-void local_resources::obey(const std::string& resource, arbiter::engine_command what) {
-    if (local_resource* const local = find(resource)) {
-        local->obey(what);
-    }
-}
-
 void local_resources::committed(const std::string& resource) {
     if (resource == arbiter::configuration_record) {
         look();
@@ -86,11 +74,6 @@ void local_resources::follow_plan() {
     }
 }
 
-void local_resources::set_loaded_configuration(std::uint64_t id) {
-    node_.loaded_configuration = id;
-    look();
-}
-
 void local_resources::configured(const node_set& members) {
     node_.reports.configured(members);
     told_all_ = false;
@@ -106,7 +89,7 @@ void local_resources::received(node_id from, const arbiter::report& what) {
     for (const arbiter::report::entry& each : what.resources) {
         committed(each.resource);
     }
-    node_.ports.changed();
+    node_.out.changed();
 }
 
 void local_resources::majority_may_differ() {
@@ -121,7 +104,8 @@ void local_resources::lost(const node_set& nodes) {
     for (const auto& [name, resource] : all_) {
         if (resource->engine() && resource->engine()->connected &&
             resource->terms().has_peer_among(nodes)) {
-            node_.ports.run(name, engines::command::check_peer, [](const engines::command_end&) {});
+            node_.out.run(name, arbiter::engine_command::check_peer,
+                          [](const arbiter::command_end&) {});
         }
     }
 }
@@ -129,13 +113,13 @@ void local_resources::lost(const node_set& nodes) {
 void local_resources::timer() {
     instant next = arbiter::never;
     for (const auto& [name, resource] : all_) {
-        if (resource->wakes() <= node_.ports.now()) {
+        if (resource->wakes() <= node_.out.now()) {
             resource->timer();
         }
         next = std::min(next, resource->wakes());
     }
     if (next != arbiter::never) {
-        node_.ports.wake_resources_at(next);
+        node_.out.wake_resources_at(next);
     }
 }
 
@@ -144,13 +128,13 @@ void local_resources::look() {
     if (had_majority_) {
         node_.majority_lost.reset();
     } else if (!node_.majority_lost) {
-        node_.majority_lost = node_.ports.now();
+        node_.majority_lost = node_.out.now();
     }
     for (const auto& [name, resource] : all_) {
         resource->look();
     }
     follow_plan();
-    node_.ports.changed();
+    node_.out.changed();
 }
 
 void local_resources::begin_shutdown() {
@@ -180,7 +164,7 @@ void local_resources::end_pauses_of_group(const std::string& resource) {
     }
 }
 
-void local_resources::forget(asker who) {
+void local_resources::forget(client_number who) {
     for (const auto& [name, resource] : all_) {
         resource->forget(who);
     }
@@ -235,8 +219,7 @@ std::optional<arbiter::report> local_resources::news() {
     return what.is_all || !what.resources.empty() ? std::optional(std::move(what)) : std::nullopt;
 }
 
-known_of_resource local_resources::known_of(const std::string& resource,
-                                            std::function<std::string(node_id)> name_of) const {
+known_of_resource local_resources::known_of(const std::string& resource) const {
     const arbiter::ledger& book = node_.arbiter.book();
     known_of_resource known(book.members(), node_.reports.of(resource));
     known.self = node_.self;
@@ -245,7 +228,8 @@ known_of_resource local_resources::known_of(const std::string& resource,
     known.has_majority = book.open();
     const auto recorded = book.state().resources.find(resource);
     known.is_recorded = recorded != book.state().resources.end() && !recorded->second.removed;
-    known.name_of = std::move(name_of);
+    known.name_of = [this](node_id node) { return node_.cluster.name_of(node); };
+    known.quorum_device = node_.cluster.quorum.device_host;
     const auto found = all_.find(resource);
     const auto* const served = std::as_const(node_.arbiter).resource(resource);
     if (found != all_.end() && served != nullptr) {

@@ -1,6 +1,5 @@
-// The resources of this node: which there are, what becomes of them, and what the other daemons are
-// told. It joins the arbiter, the engines, the placement and the services; whoever owns it carries
-// out what node_ports has. Sans I/O.
+// The resources of this node: which there are, the events that concern several of them, and what
+// the other daemons are told. Sans I/O.
 #pragma once
 
 #include <map>
@@ -19,10 +18,7 @@ class local_resources {
 public:
     using by_name = std::map<std::string, std::unique_ptr<local_resource>>;
 
-    // The arbiter is this object's to tell of the resources; of the group and the disk its owner
-    // tells it.
-    local_resources(arbiter::arbiter& arbiter, node_ports& ports, node_id self, std::string name,
-                    std::chrono::nanoseconds detection);
+    explicit local_resources(node_situation& node) : node_(node) {}
 
     // --- which there are ---
 
@@ -35,7 +31,6 @@ public:
 
     void engine(const std::string& resource, const arbiter::engine_facts& now);
     void engines_listed(); // all that exist have been told of
-    void obey(const std::string& resource, arbiter::engine_command what);
     void committed(const std::string& resource);
     // The daemons of these nodes are here; none: nor is this one in their group.
     void configured(const node_set& members);
@@ -49,14 +44,11 @@ public:
     // Everything is looked at anew.
     void look();
 
-    void set_detection(std::chrono::nanoseconds detection) { node_.detection = detection; }
     // The services that run go on until leave(). Any departure but `leaves` ends the shutdown.
     void begin_shutdown();
     void leave(departure how);
     void end_pauses_of_group(const std::string& resource);
-    void forget(asker who);
-    void set_loaded_configuration(std::uint64_t id);
-    void set_doubts(service_doubts all) { node_.doubts = std::move(all); } // as they were stored
+    void forget(client_number who);
 
     // --- what is known ---
 
@@ -69,13 +61,12 @@ public:
     bool is_serving() const;
     // For the other daemons: what they do not know yet; of a new group all. None: nothing.
     std::optional<arbiter::report> news();
-    known_of_resource known_of(const std::string& resource,
-                               std::function<std::string(node_id)> name_of) const;
+    known_of_resource known_of(const std::string& resource) const;
 
 private:
     void follow_plan();
 
-    node_situation node_;
+    node_situation& node_;
     by_name all_;
     std::map<std::string, arbiter::report::entry> told_; // to the members of this group
     bool told_all_ = false;

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "daemon/arbiter/codec.hpp"
+
 namespace lockstep::daemon {
 
 arbiter::placement_rules resource_terms::rules() const {
@@ -31,6 +33,37 @@ void lease_addresses(std::vector<services::service_step>& steps, const resource_
             each.address->is_leased = terms.protects && !terms.two_primaries;
         }
     }
+}
+
+node_situation::node_situation(corosync::cluster_settings settings,
+                               const std::optional<arbiter::ledger_state>& kept, std::uint64_t seed,
+                               arbiter::arbiter_ports& ports)
+    : cluster(std::move(settings)), self(cluster.self),
+      name(cluster.find(self) != nullptr ? cluster.find(self)->name : ""), random(seed),
+      arbiter(self, kept, new_identity(), ports) {}
+
+void node_situation::send(const apply::message& what) {
+    out.add(effects::send{what});
+}
+
+bool node_situation::send(const supervision::message& what) {
+    const bool is_understood = arbiter.book().format() >= supervision::format_for(what);
+    if (is_understood) {
+        out.add(effects::send{what});
+    }
+    return is_understood;
+}
+
+std::string node_situation::refusal_for_old_members() const {
+    std::string names;
+    for (const node_id each :
+         arbiter.book().members_older_than(arbiter::codec_format_of_relations)) {
+        names += (names.empty() ? "" : ", ") + cluster.name_of(each);
+    }
+    return names.empty() ? names
+                         : "this command needs lockstepd 0.3.0 or later on all online nodes: "
+                           "upgrade " +
+                               names;
 }
 
 bool node_situation::is_behind() const {

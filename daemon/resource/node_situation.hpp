@@ -1,16 +1,18 @@
-// What all resources of a node have in common, and what each of them is configured with.
+// The state that all parts of the core share, and what each resource is configured with.
 #pragma once
 
 #include <chrono>
 #include <map>
 #include <optional>
+#include <random>
 #include <string>
 
 #include "daemon/arbiter/arbiter.hpp"
+#include "daemon/config/cluster_settings.hpp"
 #include "daemon/config/resource_policy.hpp"
 #include "daemon/resource/local_relations.hpp"
-#include "daemon/resource/node_ports.hpp"
-#include "daemon/resource/service_doubt.hpp"
+#include "daemon/resource/outbox.hpp"
+#include "daemon/supervision/service_doubt.hpp"
 
 namespace lockstep::daemon {
 
@@ -45,13 +47,18 @@ struct resource_terms {
 // An address can have a lease only where at most one engine may serve.
 void lease_addresses(std::vector<services::service_step>& steps, const resource_terms& terms);
 
-// It outlives the resources.
 struct node_situation {
-    arbiter::arbiter& arbiter;
-    node_ports& ports;
-    node_id self = 0;
-    std::string name;                     // of this node, as the configuration has it
-    std::chrono::nanoseconds detection{}; // within which corosync notices that a node is lost
+    node_situation(corosync::cluster_settings settings,
+                   const std::optional<arbiter::ledger_state>& kept, std::uint64_t seed,
+                   arbiter::arbiter_ports& ports);
+
+    corosync::cluster_settings cluster; // it changes when corosync is reloaded
+    const node_id self;
+    const std::string name; // of this node; empty if corosync's nodelist gives none
+    std::mt19937_64 random;
+    outbox out;
+    arbiter::arbiter arbiter;
+    node_set fenceable; // the nodes that this one has a fencing device for
     departure leaving = departure::none;
     // Its shutdown cannot be called off, so it starts no service, and cancels no move.
     bool is_shutting_down = false;
@@ -62,6 +69,12 @@ struct node_situation {
     std::uint64_t loaded_configuration = 0; // the id of a version of `lockstep apply`
     service_doubts doubts{};
 
+    std::uint64_t new_identity() { return random() | 1U; } // never 0, which stands for none
+    void send(const apply::message& what);
+    // False: a member is too old for such messages, and nothing was sent.
+    bool send(const supervision::message& what);
+    // Why a command that all daemons take part in is refused; empty if all members know it.
+    std::string refusal_for_old_members() const;
     // The committed record of that resource; without a majority, the record as it was.
     const arbiter::resource_record* last_record(const std::string& resource) const;
     // The cluster has chosen configuration files that this daemon has not loaded yet.

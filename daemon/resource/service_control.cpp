@@ -8,6 +8,7 @@
 namespace lockstep::daemon {
 
 using services::chain_state;
+using service_order = effects::order_services::kind;
 
 bool can_adopt(const service_steps& running, const service_steps& wanted) {
     return running.size() <= wanted.size() &&
@@ -17,9 +18,23 @@ bool can_adopt(const service_steps& running, const service_steps& wanted) {
                       });
 }
 
-service_control::service_control(node_ports& ports, std::string resource, service_steps steps)
-    : ports_(ports), resource_(std::move(resource)), configured_(std::move(steps)) {
+service_control::service_control(outbox& out, std::string resource, service_steps steps)
+    : out_(out), resource_(std::move(resource)), configured_(std::move(steps)) {
     replace(configured_);
+}
+
+service_control::~service_control() {
+    give(service_order::forget);
+}
+
+void service_control::give(service_order what, arbiter::instant not_before, std::size_t step) {
+    out_.add(
+        effects::order_services{resource_, what, not_before, step,
+                                what == service_order::replace ? in_effect_ : service_steps{}});
+}
+
+bool service_control::reported(const services::chain_facts& now) {
+    return std::exchange(facts_, now).state != now.state;
 }
 
 // The stop must still name what was started, so a step takes only its limits, and the command that
@@ -44,8 +59,9 @@ static service_steps with_new_stops(service_steps started, const service_steps& 
 
 void service_control::replace(service_steps steps) {
     in_effect_ = std::move(steps);
-    services_ = ports_.make_services(resource_, in_effect_);
-    are_starts_held_ = false;
+    facts_ = {};
+    give(service_order::replace);
+    are_starts_held_ = is_started_ = false;
     told_.reset();
 }
 
@@ -55,9 +71,9 @@ void service_control::configure(service_steps steps) {
     if (in_effect_.empty() && !configured_.empty() && is_free()) {
         replace(configured_);
     } else if (differ && !is_free()) {
-        ports_.note(fmt::format("resource {}: the running services are unchanged: the new "
-                                "settings in lockstep.conf apply at their next start",
-                                resource_));
+        out_.note(fmt::format("resource {}: the running services are unchanged: the new "
+                              "settings in lockstep.conf apply at their next start",
+                              resource_));
     }
 }
 
@@ -78,10 +94,15 @@ void service_control::run(arbiter::instant not_before, bool is_held, bool is_pau
         replace(configured_);
     }
     if (std::exchange(are_starts_held_, is_held) != is_held) {
-        services_->hold_starts(is_held);
+        give(is_held ? service_order::hold_starts : service_order::allow_starts);
     }
+    const bool goes_on = is_started_ && facts_.state != chain_state::failed;
     if (std::exchange(told_, wanted) != wanted) {
-        is_paused ? services_->pause() : services_->start(not_before);
+        facts_.state = is_paused ? chain_state::unknown
+                       : goes_on ? facts_.state
+                                 : chain_state::looking;
+        is_started_ = !is_paused;
+        give(is_paused ? service_order::pause : service_order::start, not_before);
     }
 }
 
@@ -95,16 +116,19 @@ void service_control::stop() {
         }
     }
     told_ = order{};
-    services_->stop();
+    is_started_ = false;
+    facts_.state = facts_.state == chain_state::stopped ? facts_.state : chain_state::stopping;
+    give(service_order::stop);
 }
 
 void service_control::begin_restart(std::optional<std::size_t> step) {
-    ports_.note(fmt::format("resource {}: restarting {}", resource_,
-                            step ? in_effect_.at(*step).name : "the services"));
+    out_.note(fmt::format("resource {}: restarting {}", resource_,
+                          step ? in_effect_.at(*step).name : "the services"));
     restart_problem_.clear();
     restart_ = step ? restart::starting : restart::stopping;
     if (step) {
-        services_->restart(*step);
+        facts_.state = chain_state::starting;
+        give(service_order::restart, 0, *step);
     }
 }
 

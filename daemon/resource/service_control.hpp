@@ -2,13 +2,13 @@
 // them after a change of lockstep.conf, and restarts them on request. Sans I/O.
 #pragma once
 
-#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "daemon/arbiter/message.hpp"
-#include "daemon/resource/node_ports.hpp"
+#include "daemon/resource/outbox.hpp"
+#include "daemon/services/steps/step_sequence.hpp"
 
 namespace lockstep::daemon {
 
@@ -20,7 +20,10 @@ bool can_adopt(const service_steps& running, const service_steps& wanted);
 
 class service_control {
 public:
-    service_control(node_ports& ports, std::string resource, service_steps steps);
+    service_control(outbox& out, std::string resource, service_steps steps);
+    ~service_control();
+    service_control(const service_control&) = delete;
+    service_control& operator=(const service_control&) = delete;
 
     // Services that run stay as they are until their next start, or until renew().
     void configure(service_steps steps);
@@ -31,7 +34,8 @@ public:
     void stop();
     // The next run() or stop() reaches the services even if nothing has changed.
     void repeat() { told_.reset(); }
-    void sync() { services_->sync(); }
+    // Returns whether their state has changed.
+    bool reported(const services::chain_facts& now);
     void stop_ended(bool is_stopped) { has_failed_stop_ = !is_stopped; }
     bool has_failed_stop() const { return has_failed_stop_; } // and none has succeeded since
 
@@ -42,7 +46,8 @@ public:
     void end_restart(std::string problem = {});
     const std::string& restart_problem() const { return restart_problem_; }
 
-    services::chain_facts facts() const { return services_->facts(); }
+    // As last reported. The state is the expected one from an order until the next report.
+    const services::chain_facts& facts() const { return facts_; }
     arbiter::report::service_state reported_state() const;
     const service_steps& in_effect() const { return in_effect_; }
     bool is_free() const;
@@ -58,13 +63,16 @@ private:
     };
 
     void replace(service_steps steps);
+    void give(effects::order_services::kind what, arbiter::instant not_before = 0,
+              std::size_t step = 0);
 
-    node_ports& ports_;
+    outbox& out_;
     const std::string resource_;
     service_steps configured_;
     service_steps in_effect_;
-    std::unique_ptr<service_set> services_;
+    services::chain_facts facts_;
     std::optional<order> told_;
+    bool is_started_ = false; // the last order was a start, also after repeat()
     bool are_starts_held_ = false;
     bool has_failed_stop_ = false;
     restart restart_ = restart::none;

@@ -1,6 +1,6 @@
 lockstep_room(daemon/supervision
-  SOURCES cluster_faults.cpp engine_supervisor.cpp failover_timer.cpp messages.cpp path_quality.cpp
+  SOURCES engine_supervisor.cpp messages.cpp path_quality.cpp
           probe_schedule.cpp recent_faults.cpp notice_queue.cpp responsive_group.cpp
           verdict_changes.cpp fencing_outlook.cpp
-  DEPENDS kernel/base kernel/control/protocol agent/status daemon/arbiter daemon/resource
+  DEPENDS kernel/base kernel/control/protocol agent/status daemon/arbiter
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json)

@@ -16,7 +16,7 @@
 #include "agent/status/pacemaker_forecast.hpp"
 #include "agent/status/quorum_outlook.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
-#include "daemon/resource/service_doubt.hpp"
+#include "daemon/supervision/service_doubt.hpp"
 #include "kernel/base/error.hpp"
 
 namespace lockstep::supervision {
@@ -46,6 +46,11 @@ struct fault {
     std::uint32_t serial = 0; // it differs from one cancelled move to the next
 
     bool operator==(const fault&) const = default;
+};
+
+struct node_fault {
+    node_id node = 0;
+    fault what;
 };
 
 struct heartbeat {};

@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/supervision/cluster_faults.hpp"
+#include "daemon/supervision/messages.hpp"
 #include "daemon/supervision/slowness.hpp"
 
 namespace lockstep::supervision {

@@ -7,7 +7,7 @@
 #include <tuple>
 #include <vector>
 
-#include "daemon/supervision/cluster_faults.hpp"
+#include "daemon/supervision/messages.hpp"
 
 namespace lockstep::supervision {
 

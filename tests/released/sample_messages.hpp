@@ -39,7 +39,7 @@ inline arbiter::report::entry sample_entry(unsigned bit) {
     entry.able = flag(5);
     entry.rank = 0x2100;
     entry.services = arbiter::report::service_state::failed;
-    entry.trouble = "the unit has failed";
+    entry.trouble = {arbiter::trouble::kind::other, {}, "the unit has failed"};
     entry.is_pinned = flag(6);
     entry.rules.is_automatic = flag(7);
     entry.rules.moves_back = flag(8);

@@ -121,7 +121,8 @@ set_tests_properties(simulation_takeover PROPERTIES LABELS simulation TIMEOUT 30
 
 # The same with the daemons of three to five nodes.
 lockstep_seeds(simulation_cluster 3000 --cluster)
-set_tests_properties(simulation_cluster PROPERTIES LABELS simulation TIMEOUT 300)
+lockstep_seeds(simulation_quorum_device 1000 --cluster --quorum-device)
+set_tests_properties(simulation_cluster simulation_quorum_device PROPERTIES LABELS simulation TIMEOUT 300)
 
 # Engines of Primaries are killed, and the next ones go on with their requests.
 add_test(NAME simulation_recovering COMMAND simulate --recovering --seed 1 --count 300)

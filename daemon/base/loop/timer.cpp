@@ -1,8 +1,17 @@
 #include "daemon/base/loop/timer.hpp"
 
+#include <ctime>
+
 #include "kernel/base/check.hpp"
 
 namespace lockstep::daemon {
+
+std::uint64_t boot_time() {
+    timespec time = {};
+    ::clock_gettime(CLOCK_BOOTTIME, &time);
+    return static_cast<std::uint64_t>(time.tv_sec) * 1'000'000'000 +
+           static_cast<std::uint64_t>(time.tv_nsec);
+}
 
 void loop_timer::set(std::chrono::nanoseconds after) {
     cancel();

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <functional>
 #include <utility>
 
@@ -10,6 +11,10 @@
 #include <qb/qbloop.h>
 
 namespace lockstep::daemon {
+
+// Nanoseconds. It goes on while the machine is suspended, so a lease that ran out meanwhile has run
+// out.
+std::uint64_t boot_time();
 
 // `due` may destroy this object.
 class loop_timer {

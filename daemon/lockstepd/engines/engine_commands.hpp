@@ -15,35 +15,14 @@
 #include <string>
 #include <vector>
 
+#include "daemon/arbiter/resource_ports.hpp"
 #include "daemon/base/loop/timer.hpp"
 #include "daemon/base/process/child_process.hpp"
 
 namespace lockstep::engines {
 
-enum class command : std::uint8_t {
-    drop_link,  // without asking the peer, which would want to see our disk outdated
-    disconnect, // after asking it: our disk is outdated then if the peer is primary
-    connect,
-    outdate,
-    promote,
-    promote_alone, // the same: the peer is out, and fence-peer need not be asked
-    demote,
-    // Takes the device from who has it open. What is frozen ends with errors if fence-peer has told
-    // the engine that this node is out (exit code 6), which is waited for a few seconds. Ours and
-    // DRBD 9 can do that; 8.4 has no such option and fails.
-    demote_with_errors,
-    check_peer,   // at once, not after ping-int; the in-kernel DRBD has no such command, and fails
-    outdate_peer, // it is out, and not there; the same
-    isolate_primary, // drops the link to the peer that is Primary
-    adjust,          // starts the engine, if there is none
-};
-
-struct command_end {
-    int exit_code = -1;    // drbdadm's; -1 if there is none: not started, killed, or too late
-    bool too_late = false; // it was killed for that; what it asked for may be done nevertheless
-    std::string complaint; // what it wrote to standard error, or why it was not started
-    bool good() const { return exit_code == 0; }
-};
+using command = arbiter::engine_command;
+using arbiter::command_end;
 
 struct command_settings {
     std::string drbdadm = "drbdadm"; // a path, or a name that is in PATH

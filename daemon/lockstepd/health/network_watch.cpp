@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "daemon/base/loop/timer.hpp"
+
 namespace lockstep::probes {
 
 void network_watch::set_targets(const addresses& wanted) {
@@ -25,7 +27,7 @@ std::vector<supervision::node_fault>
 network_watch::warnings(const daemon::node_situation& here) const {
     std::map<arbiter::node_id, supervision::path_quality::grade> worst;
     for (const auto& [address, each] : paths_) {
-        worst[each.node] = std::max(worst[each.node], each.quality.current(here.ports.now()));
+        worst[each.node] = std::max(worst[each.node], each.quality.current(daemon::boot_time()));
     }
     return supervision::network_warnings(part_, here.self, worst, here.name);
 }

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "daemon/lockstepd/health/echo_probe.hpp"
+#include "daemon/resource/node_situation.hpp"
 
 namespace lockstep::probes {
 

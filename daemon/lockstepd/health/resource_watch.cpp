@@ -9,6 +9,7 @@
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 
+#include "daemon/base/log/log.hpp"
 #include "daemon/lockstepd/health/network_probe.hpp"
 #include "daemon/services/steps/address_network.hpp"
 #include "kernel/base/local_time.hpp"
@@ -26,8 +27,8 @@ constexpr unsigned mismatches_before_reload = 2;
 
 resource_watch::resource_watch(qb_loop_t* loop, daemon::descriptor_set& sockets,
                                const std::string& resource, std::string drbdadm,
-                               daemon::node_ports& ports, pacemaker_probe& pacemaker)
-    : resource_(resource), drbdadm_(std::move(drbdadm)), ports_(ports), pacemaker_(pacemaker),
+                               engines::engine_commands& commands, pacemaker_probe& pacemaker)
+    : resource_(resource), drbdadm_(std::move(drbdadm)), commands_(commands), pacemaker_(pacemaker),
       engine_(sockets, resource), supervisor_(resource), attach_(loop) {}
 
 supervision::probe_priority resource_watch::priority(arbiter::instant now) const {
@@ -51,7 +52,7 @@ void resource_watch::examine(const daemon::local_resource& resource,
             context.missing_disks[volume] = path;
         }
     }
-    found_ = supervisor_.examine(engine_.sample(), context, ports_.now());
+    found_ = supervisor_.examine(engine_.sample(), context, daemon::boot_time());
     examine_interfaces(resource);
     examine_settings(resource);
     note_peer_addresses(resource.terms().arbitration);
@@ -72,10 +73,10 @@ void resource_watch::examine(const daemon::local_resource& resource,
     // The steps and the interfaces of services are examined only in the resource's turn.
     if (engine_.take_change() || !found_.faults.empty() ||
         !resource.terms().policy.services.empty()) {
-        note_activity(ports_.now());
+        note_activity(daemon::boot_time());
     }
     for (const supervision::remedy& each : found_.remedies) {
-        ports_.problem(fmt::format("resource {}: {}", resource_, each.reason));
+        daemon::log_error(fmt::format("resource {}: {}", resource_, each.reason));
         apply(each);
     }
 }
@@ -86,7 +87,7 @@ std::string resource_watch::remedy_until(arbiter::instant attempt) {
         return see_log;
     }
     if (attempt_.first != attempt) {
-        const arbiter::instant left = attempt - std::min(attempt, ports_.now());
+        const arbiter::instant left = attempt - std::min(attempt, daemon::boot_time());
         attempt_ = {attempt,
                     std::time(nullptr) + static_cast<std::time_t>(left / supervision::second)};
     }
@@ -137,8 +138,9 @@ void resource_watch::examine_interfaces(const daemon::local_resource& resource) 
         return each.address && resource.terms().has_disk &&
                !has_carrier(services::interface_of(*each.address));
     });
-    carrier_lost_ = lost == steps.end() ? arbiter::never : std::min(carrier_lost_, ports_.now());
-    if (lost != steps.end() && ports_.now() >= carrier_lost_ + carrier_patience) {
+    carrier_lost_ =
+        lost == steps.end() ? arbiter::never : std::min(carrier_lost_, daemon::boot_time());
+    if (lost != steps.end() && daemon::boot_time() >= carrier_lost_ + carrier_patience) {
         const std::string interface = services::interface_of(*lost->address);
         found_.obstacle =
             interface.empty()
@@ -245,14 +247,14 @@ void resource_watch::apply(const supervision::remedy& what) {
     case action::kill_keeper:
         return engine_.kill_keeper();
     case action::start_engine:
-        return ports_.run(resource_, engines::command::adjust,
-                          [&ports = ports_, name = resource_](const engines::command_end& how) {
-                              if (!how.good()) {
-                                  ports.problem(
-                                      fmt::format("resource {}: drbdadm adjust has failed: {}",
-                                                  name, how.complaint));
-                              }
-                          });
+        return commands_.run(resource_, engines::command::adjust,
+                             [name = resource_](const engines::command_end& how) {
+                                 if (!how.good()) {
+                                     daemon::log_error(
+                                         fmt::format("resource {}: drbdadm adjust has failed: {}",
+                                                     name, how.complaint));
+                                 }
+                             });
     case action::tell_pacemaker:
         return pacemaker_.report_failure(resource_);
     case action::attach_disk:
@@ -284,8 +286,8 @@ void resource_watch::attach_when_readable(const control::volume_snapshot& volume
                 [this](const services::program_slot::program_end& end) {
                     is_attaching_ = false;
                     if (end.how.exit_code != 0) {
-                        ports_.problem(fmt::format("resource {}: the disk was not attached: {}",
-                                                   resource_, end.how.text()));
+                        daemon::log_error(fmt::format("resource {}: the disk was not attached: {}",
+                                                      resource_, end.how.text()));
                     }
                 });
 }

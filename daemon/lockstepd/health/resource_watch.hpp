@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/lockstepd/engines/engine_commands.hpp"
 #include "daemon/lockstepd/health/engine_probe.hpp"
 #include "daemon/lockstepd/health/network_watch.hpp"
 #include "daemon/lockstepd/health/pacemaker_probe.hpp"
@@ -20,7 +21,8 @@ namespace lockstep::probes {
 class resource_watch {
 public:
     resource_watch(qb_loop_t* loop, daemon::descriptor_set& sockets, const std::string& resource,
-                   std::string drbdadm, daemon::node_ports& ports, pacemaker_probe& pacemaker);
+                   std::string drbdadm, engines::engine_commands& commands,
+                   pacemaker_probe& pacemaker);
 
     void ask(arbiter::instant interval) { engine_.ask(interval); }
     void note_activity(arbiter::instant when) { active_at_ = std::max(active_at_, when); }
@@ -47,7 +49,7 @@ private:
 
     const std::string resource_;
     const std::string drbdadm_;
-    daemon::node_ports& ports_;
+    engines::engine_commands& commands_;
     pacemaker_probe& pacemaker_;
     engine_probe engine_;
     supervision::engine_supervisor supervisor_;

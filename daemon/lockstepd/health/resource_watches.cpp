@@ -6,11 +6,13 @@
 namespace lockstep::probes {
 
 resource_watches::resource_watches(qb_loop_t* loop, const daemon::local_resources& resources,
-                                   std::string drbdadm, pacemaker_probe& pacemaker)
-    : loop_(loop), resources_(resources), drbdadm_(std::move(drbdadm)), pacemaker_(pacemaker) {}
+                                   std::string drbdadm, engines::engine_commands& commands,
+                                   pacemaker_probe& pacemaker)
+    : loop_(loop), resources_(resources), drbdadm_(std::move(drbdadm)), commands_(commands),
+      pacemaker_(pacemaker) {}
 
 void resource_watches::ask(arbiter::instant interval) {
-    const arbiter::instant now = resources_.node().ports.now();
+    const arbiter::instant now = daemon::boot_time();
     std::vector<decltype(watches_)::value_type*> entries;
     std::vector<supervision::probe_priority> priorities;
     for (auto& each : watches_) {
@@ -30,8 +32,8 @@ resource_watches::findings resource_watches::examine(const context_source& conte
                   [this](const auto& each) { return !resources_.all().contains(each.first); });
     findings found;
     for (const auto& [name, resource] : resources_.all()) {
-        const auto [entry, is_new] = watches_.try_emplace(
-            name, loop_, engine_sockets_, name, drbdadm_, resources_.node().ports, pacemaker_);
+        const auto [entry, is_new] = watches_.try_emplace(name, loop_, engine_sockets_, name,
+                                                          drbdadm_, commands_, pacemaker_);
         resource_watch& watch = entry->second;
         watch.note_activity(resource->changed_at());
         if (is_new || asked_.contains(name)) {
@@ -52,7 +54,7 @@ void resource_watches::peer_reported(const supervision::node_health& before,
         const auto watch = watches_.find(name);
         if (watch != watches_.end() && peers.contains(node.self) &&
             (known == before.unconnected.end() || !known->second.contains(node.self))) {
-            watch->second.note_activity(node.ports.now());
+            watch->second.note_activity(daemon::boot_time());
         }
     }
 }

@@ -22,7 +22,7 @@ public:
     using context_source = std::function<supervision::engine_context(const std::string& resource)>;
 
     resource_watches(qb_loop_t* loop, const daemon::local_resources& resources, std::string drbdadm,
-                     pacemaker_probe& pacemaker);
+                     engines::engine_commands& commands, pacemaker_probe& pacemaker);
 
     // Begins a round, which lasts for `interval`: asks the engines whose turn it is.
     void ask(arbiter::instant interval);
@@ -40,6 +40,7 @@ private:
     qb_loop_t* const loop_;
     const daemon::local_resources& resources_;
     const std::string drbdadm_;
+    engines::engine_commands& commands_;
     pacemaker_probe& pacemaker_;
     daemon::descriptor_set engine_sockets_{loop_};
     std::map<std::string, resource_watch> watches_;

@@ -52,7 +52,7 @@ private:
     void go_on();
     void note(const std::string& reason, bool is_slow_check = false);
     void end_check();
-    arbiter::instant now() const { return resources_.node().ports.now(); }
+    arbiter::instant now() const { return daemon::boot_time(); }
 
     const daemon::local_resources& resources_;
     const pacemaker_probe& pacemaker_;

@@ -91,6 +91,9 @@ void service_chain::go_on() {
 
 void service_chain::tell(chain_state now) {
     const bool is_new = std::exchange(told_, now) != now || is_asked_;
+    if (!is_end(now) && is_new && calls_.moved) {
+        calls_.moved();
+    }
     if (!is_end(now) || !is_new) {
         return;
     }

@@ -18,13 +18,6 @@
 
 namespace lockstep::services {
 
-struct chain_facts {
-    chain_state state = chain_state::unknown;
-    std::vector<step_facts> steps; // in the order in which they are started
-    std::optional<chain_failure> failure;
-    std::optional<step_sequence::instant> waits_until; // in state waiting
-};
-
 class step_runner;
 
 class service_chain {
@@ -40,6 +33,8 @@ public:
         std::function<void()> stopped;
         // What runs goes on, and nothing is done until the next start() or stop().
         std::function<void(const chain_failure&)> failed;
+        // It has entered any other state. This one is optional.
+        std::function<void()> moved;
         // A line for the log.
         std::function<void(const std::string&)> said;
     };

@@ -93,6 +93,13 @@ struct chain_failure {
     std::string reason;
 };
 
+struct chain_facts {
+    chain_state state = chain_state::unknown;
+    std::vector<step_facts> steps; // in the order in which they are started
+    std::optional<chain_failure> failure;
+    std::optional<std::chrono::steady_clock::time_point> waits_until; // in state waiting
+};
+
 class step_sequence {
 public:
     using instant = std::chrono::steady_clock::time_point;

@@ -21,15 +21,17 @@ cluster::cluster(world& of, std::uint64_t seed, const cluster_settings& settings
     daemons_.on_bytes = [this](node_id from, const_byte_span bytes) {
         trace({now(), from}, bytes);
     };
+    std::vector<arbiter::test::whole_daemon*> all;
     for (node_id id = 1; id <= settings_.nodes; ++id) {
         machines_[id] = {};
         processes_.push_back(
-            std::make_unique<daemon_process>(engines, daemons_.at(id), settings_.daemon));
-    }
-    for (node_id id = 1; id <= settings_.nodes; ++id) {
+            std::make_unique<daemon_process>(engines, daemons_.at(id), size(), settings_.daemon));
+        at(id).on_fence = [this, id](node_id which) { fence(id, which); };
+        at(id).on_start = [this, id] { tell_of_corosync(id); };
         daemons_.at(id).around = this;
-        at(id).started();
+        all.push_back(&at(id));
     }
+    daemons_.run_daemons(all);
     engines.on_event = [this] { after_event(); };
     for (node_id id = 1; has_engine(id); ++id) {
         if (!engine_up(id)) {
@@ -63,10 +65,10 @@ void cluster::found() {
         changes.insert(changes.end(), {arbiter::found_set{1}, arbiter::join_set{2}});
     }
     for (const arbiter::change& each : changes) {
-        book.propose(daemon_process::resource, each);
+        book.propose(daemon_process::resource_name, each);
         daemons_.settle();
     }
-    record_ = *book.committed_resource(daemon_process::resource);
+    record_ = *book.committed_resource(daemon_process::resource_name);
 }
 
 bool cluster::is_primary(node_id id) const {
@@ -74,7 +76,7 @@ bool cluster::is_primary(node_id id) const {
 }
 
 arbiter::pair_arbiter::reason cluster::waits_for(node_id id) {
-    return daemons_.at(id).mind->resource(daemon_process::resource)->waits_for();
+    return at(id).core()->node().arbiter.resource(daemon_process::resource_name)->waits_for();
 }
 
 // --- nodes ---
@@ -110,7 +112,6 @@ void cluster::connect_soon(node_id id, std::uint64_t incarnation) {
 
 void cluster::start_daemon(node_id id) {
     daemons_.start(id);
-    at(id).started();
 }
 
 void cluster::kill_engine(node_id id) {
@@ -135,10 +136,8 @@ void cluster::kill_daemon(node_id id, bool with_state) {
 }
 
 void cluster::daemon_ends(node_id id, bool with_state) {
-    machines_.at(id).alarm = arbiter::never;
     daemons_.pause(id, false);
     daemons_.crash(id, with_state);
-    at(id).ended();
 }
 
 void cluster::power_off(node_id id, bool with_state) {
@@ -156,6 +155,7 @@ void cluster::power_off(node_id id, bool with_state) {
     its.powered = false;
     its.still = false;
     ++its.boot;
+    ++its.device_connection;
     network_changes(loss_noticed_within);
     daemons_.pause(id, false);
     if (daemon_up(id)) {
@@ -220,6 +220,8 @@ void cluster::stand_still(node_id id, instant time) {
         return;
     }
     its.still = true;
+    ++its.device_connection; // the device closes that of a silent node
+    tell_of_corosync(id);
     daemons_.pause(id, true);
     if (has_engine(id)) {
         engines.say(id - 1, "STANDS STILL");
@@ -289,6 +291,7 @@ void cluster::notice(node_id id, instant when) {
         return;
     }
     machines_.at(id).aware = 0;
+    tell_of_corosync(id);
     node_set unaware;
     for (const auto& [each, its] : machines_) {
         if (its.aware != 0) {
@@ -298,10 +301,40 @@ void cluster::notice(node_id id, instant when) {
     daemons_.unaware(unaware);
 }
 
+// The algorithm ffsplit keeps no record. It votes for one node until that one's connection ends,
+// and then for the other, however stale that is.
+bool cluster::has_vote_of_device(node_id id) {
+    const machine& other = machines_.at(3 - id);
+    if (!other.powered || other.still) {
+        device_votes_for_ = id;
+    } else if (device_votes_for_ == 0) {
+        device_votes_for_ = static_cast<node_id>(engines.random.between(1, 2));
+    }
+    return device_votes_for_ == id;
+}
+
+void cluster::tell_of_corosync(node_id id) {
+    const machine& own = machines_.at(id);
+    node_set nodes{id};
+    for (const auto& [each, its] : machines_) {
+        if (its.powered && !its.still && !own.still && its.part == own.part) {
+            nodes.insert(each);
+        }
+    }
+    bool is_quorate = 2 * nodes.size() > size();
+    if (settings_.daemon.quorum_device) {
+        device_votes_for_ = is_quorate ? 0 : device_votes_for_;
+        is_quorate = is_quorate || (!own.still && has_vote_of_device(id));
+        at(id).post_soon(daemon::events::device_connected{own.device_connection});
+    }
+    at(id).post_soon(daemon::events::corosync_changed{nodes, is_quorate});
+}
+
 bool cluster::is_whole() {
     for (node_id id = 1; id <= size(); ++id) {
         const arbiter::test::member& its = daemons_.at(id);
-        if (!its.up() || !its.book->open() || its.book->members().size() != size()) {
+        if (!its.up() || !its.running_ledger()->open() ||
+            its.running_ledger()->members().size() != size()) {
             return false;
         }
     }
@@ -310,26 +343,6 @@ bool cluster::is_whole() {
 
 // --- what the arbiters ask for ---
 
-void cluster::command(node_id id, arbiter::engine_command what) {
-    at(id).command(what);
-}
-
-void cluster::answer(node_id id, std::uint64_t request, arbiter::fence_answer with) {
-    at(id).answer(request, with);
-}
-
-void cluster::keep_dropped(node_id id, bool dropped) {
-    at(id).keep_dropped(dropped);
-}
-
-void cluster::configured(node_id id, const node_set& members) {
-    at(id).configured(members);
-}
-
-void cluster::delivered(node_id id, node_id from, const arbiter::message& what) {
-    at(id).delivered(from, what);
-}
-
 void cluster::fence(node_id id, node_id which) {
     const bool works = settings_.daemon.fencing_device && engines.random.percent(75);
     const instant takes = settings_.daemon.fencing_device ? 2 * second : millisecond;
@@ -337,24 +350,11 @@ void cluster::fence(node_id id, node_id which) {
         if (works) {
             power_off(which);
         }
-        at(id).at_daemon([this, id, which, works] { daemons_.at(id).mind->fenced(which, works); });
+        at(id).post_soon(daemon::events::node_fenced{which, works});
     });
 }
 
-void cluster::set_timer(node_id id, arbiter::instant when) {
-    if (!has_engine(id) || std::exchange(machines_.at(id).alarm, when) == when ||
-        when == arbiter::never) {
-        return;
-    }
-    engines.events.at(when, [this, id, when] {
-        if (machines_.at(id).alarm == when) {
-            machines_.at(id).alarm = arbiter::never;
-            at(id).at_daemon([this, id] { daemons_.at(id).mind->timer(); });
-        }
-    });
-}
-
-void cluster::committed(node_id id, const arbiter::resource_record& record) {
+void cluster::committed(node_id /*at*/, const arbiter::resource_record& record) {
     if (record_.at < record.at) {
         record_ = record;
         if (engines.verbose) {
@@ -362,9 +362,6 @@ void cluster::committed(node_id id, const arbiter::resource_record& record) {
                        static_cast<double>(now()) / 1e9, record.at.view, record.at.counter,
                        record.primary.value_or(0), fmt::join(record.in_sync, " "));
         }
-    }
-    if (has_engine(id)) {
-        at(id).committed();
     }
 }
 
@@ -401,9 +398,10 @@ std::string cluster::describe() {
         const arbiter::test::member& its = daemons_.at(id);
         if (its.up()) {
             text += fmt::format("\n    daemon {}: {} view {} of nodes {}{}", id,
-                                its.book->open() ? "open" : "no", its.book->view(),
-                                fmt::join(its.book->members(), " "),
-                                its.book->state().votes ? "" : ", without a vote");
+                                its.running_ledger()->open() ? "open" : "no",
+                                its.running_ledger()->view(),
+                                fmt::join(its.running_ledger()->members(), " "),
+                                its.running_ledger()->state().votes ? "" : ", without a vote");
         }
     }
     return text;

@@ -1,5 +1,5 @@
 // A cluster in virtual time: the engines of a world, and daemons on their nodes and perhaps on
-// others. The engines are kernel/replica and the daemons daemon/arbiter; both run from one queue of
+// others. The engines are kernel/replica and the daemons daemon/core; both run from one queue of
 // events. The replication links and corosync's network fail independently.
 //
 // Nodes have corosync's numbers, from 1. The engine of node N is node N - 1 of the world.
@@ -68,6 +68,8 @@ public:
 
     // --- corosync's network: nodes with the same number hear each other ---
     void split(const std::map<node_id, unsigned>& parts);
+    // The quorum device votes for this one of the two nodes at the next split.
+    void prefer_at_device(node_id id) { device_votes_for_ = id; }
     void heal() { split({}); }
     // All daemons are in one view, and it decides.
     bool is_whole();
@@ -92,25 +94,26 @@ private:
         std::uint64_t boot = 1;
         unsigned part = 0; // of corosync's network
         instant aware = 0; // when it notices what has become of it; 0: it has
-        instant alarm = arbiter::never;
+        std::uint64_t device_connection = 1;
     };
 
     // surroundings
-    void command(node_id at, arbiter::engine_command what) override;
-    void answer(node_id at, std::uint64_t request, arbiter::fence_answer with) override;
-    void keep_dropped(node_id at, bool dropped) override;
+    void command(node_id /*at*/, arbiter::engine_command /*what*/) override {}
+    void answer(node_id /*at*/, std::uint64_t /*request*/,
+                arbiter::fence_answer /*with*/) override {}
+    void keep_dropped(node_id /*at*/, bool /*dropped*/) override {}
+    void set_timer(node_id /*at*/, arbiter::instant /*when*/) override {}
     void fence(node_id at, node_id which) override;
-    void set_timer(node_id at, arbiter::instant when) override;
     arbiter::instant now() const override { return engines.events.now(); }
     void committed(node_id at, const arbiter::resource_record& record) override;
-    void configured(node_id at, const node_set& members) override;
-    void delivered(node_id at, node_id from, const arbiter::message& what) override;
 
     void found();
     void connect_soon(node_id id, std::uint64_t incarnation);
     void daemon_ends(node_id id, bool with_state);
     void network_changes(instant noticed_within);
     void notice(node_id id, instant when);
+    void tell_of_corosync(node_id id);
+    bool has_vote_of_device(node_id id);
     void go_on(node_id id);
     void after_event();
     void work();
@@ -121,6 +124,7 @@ private:
     std::vector<std::unique_ptr<daemon_process>> processes_; // from node 1 on
     arbiter::resource_record record_;
     std::uint64_t power_losses_ = 0;
+    node_id device_votes_for_ = 0; // 0: for both nodes together
     bool work_due_ = false;
 };
 

@@ -28,6 +28,7 @@ std::map<node_id, unsigned> cluster_history::send_some_away() {
             cluster_.power_off(id);
         }
     } else {
+        cluster_.prefer_at_device(3 - first);
         world_.net.faults.cut = cluster_.has_engine(first);
         cluster_.split(away);
     }

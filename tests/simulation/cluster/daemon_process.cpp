@@ -8,40 +8,47 @@ namespace lockstep::simulation {
 
 namespace {
 
-constexpr std::chrono::seconds corosync_token{1};
+corosync::cluster_settings cluster_for(arbiter::node_id self, arbiter::node_id nodes,
+                                       const daemon_settings& settings) {
+    corosync::cluster_settings made = cluster_of(self, nodes);
+    if (settings.quorum_device) {
+        made.quorum.device = "net";
+        made.quorum.device_algorithm = "ffsplit";
+    }
+    return made;
+}
 
-std::string name_of(arbiter::node_id node) {
-    return fmt::format("node {}", node);
+daemon::request request_for(daemon::verb what, const std::string& node = {}) {
+    const bool is_for_node = what == daemon::verb::standby || what == daemon::verb::online ||
+                             what == daemon::verb::leave || what == daemon::verb::begin_shutdown;
+    return {what, is_for_node ? "" : daemon_process::resource_name, node};
 }
 
 } // namespace
 
-daemon_process::daemon_process(world& in, arbiter::test::member& its,
+daemon_process::daemon_process(world& in, arbiter::test::member& its, arbiter::node_id nodes,
                                const daemon_settings& settings)
-    : world_(in), member_(its), settings_(settings) {
+    : core_host(its, cluster_for(its.id(), nodes, settings)), world_(in), settings_(settings) {
     if (!has_engine()) {
         return;
     }
     node_programs::daemon_calls calls;
-    calls.is_up = [this] { return member_.up(); };
-    calls.ask = [this](std::uint64_t request, const daemon::request& what) {
+    calls.is_up = [this] { return core() != nullptr; };
+    calls.ask = [this](std::uint64_t request, daemon::request what) {
+        what.what = daemon::verb::fence_peer;
+        what.resource = resource_name;
         at_daemon([this, request, what] {
-            using cause = arbiter::fence_cause;
-            member_.mind->fence_asked(
-                resource, request,
-                what.reason == daemon::fence_reason::own_disk           ? cause::own_disk
-                : what.reason == daemon::fence_reason::peer_disk        ? cause::disk
-                : what.reason == daemon::fence_reason::unconfirmed_disk ? cause::unconfirmed_disk
-                                                                        : cause::link,
-                {what.link, what.call});
+            handlers_[request] = ask(what, [this, request](const daemon::answer& said) {
+                programs_->answer(request, static_cast<arbiter::fence_answer>(said.code));
+            });
         });
     };
     calls.give_up = [this](std::uint64_t request) {
-        at_daemon([this, request] { member_.mind->fence_given_up(resource, request); });
+        at_daemon([this, request] { give_up(handlers_[request]); });
     };
     programs_.emplace(world_, side(), std::move(calls));
     events_.emplace(world_, side(), [this](const engines::engine_facts& now_is) {
-        resources_->engine(resource, now_is);
+        post(daemon::events::engine_reported{resource_name, now_is});
     });
     engine().on_helper = [this](const replica::helper_call& call) {
         events_->helper_called(call);
@@ -61,29 +68,23 @@ daemon_process::daemon_process(world& in, arbiter::test::member& its,
 void daemon_process::started() {
     ++life_;
     paused_ = false;
-    telling_ = false;
-    wakes_ = arbiter::never;
-    daemon::node_ports& needs = *this;
-    resources_ = std::make_unique<daemon::local_resources>(*member_.mind, needs, member_.id(),
-                                                           name_of(member_.id()), corosync_token);
     if (has_engine()) {
-        resources_->serve(terms());
+        post(daemon::events::configured{{terms()}});
         events_->listen();
     }
-    resources_->leave(standby_ ? daemon::departure::standby : daemon::departure::none);
-    configured(member_.book->members());
+    on_start();
 }
 
-daemon::resource_terms daemon_process::terms() const {
+daemon::resource_terms daemon_process::terms() {
     const bool is_pair = world_.size() == 2;
     daemon::resource_terms its;
-    its.arbitration = {resource,
-                       member_.id(),
-                       is_pair ? 3 - member_.id() : 0,
+    its.arbitration = {resource_name,
+                       member().id(),
+                       is_pair ? 3 - member().id() : 0,
                        is_pair ? settings_.lease : 0,
                        settings_.outdate_limit,
                        is_pair && settings_.fencing_device,
-                       link_dropped_,
+                       has_dropped_link(resource_name),
                        settings_.places};
     for (unsigned other = 0; other < world_.size() && !is_pair; ++other) {
         if (other != side()) {
@@ -97,22 +98,25 @@ daemon::resource_terms daemon_process::terms() const {
     its.policy.by = settings_.places ? daemon::promotion::self : daemon::promotion::manual;
     its.policy.move_back = settings_.moves_back;
     if (settings_.preferred != 0) {
-        its.policy.prefer = {name_of(settings_.preferred)};
+        its.policy.prefer = {fmt::format("n{}", settings_.preferred)};
     }
     if (settings_.has_services) {
         services::service_step& clients = its.policy.services.emplace_back();
         clients.what = services::unit_step{"clients"};
         clients.name = "clients";
+        clients.after_settling = !settings_.has_leased_address;
+        clients.stop_limit = {};
     }
     its.protects = true;
     return its;
 }
 
-void daemon_process::ended() {
+void daemon_process::stopped() {
     ++life_;
     paused_ = false;
     held_.clear();
-    resources_.reset();
+    chain_.reset();
+    handlers_.clear();
     if (has_engine()) {
         events_->listen_no_more();
         programs_->daemon_ended();
@@ -131,7 +135,7 @@ void daemon_process::pause(bool paused) {
 }
 
 void daemon_process::at_daemon(std::function<void()> what) {
-    if (!member_.up()) {
+    if (!member().up()) {
         return;
     }
     if (paused_) {
@@ -163,101 +167,42 @@ void daemon_process::power_lost() {
     }
 }
 
-// --- the arbiter ---
-
-void daemon_process::command(arbiter::engine_command what) {
-    at_daemon([this, what] { resources_->obey(resource, what); });
+void daemon_process::post_soon(daemon::event what) {
+    at_daemon([this, what = std::move(what)] { post(what); });
 }
 
-void daemon_process::answer(std::uint64_t request, arbiter::fence_answer with) {
-    programs_->answer(request, with);
-}
+// --- effects ---
 
-void daemon_process::committed() {
-    at_daemon([this] { resources_->committed(resource); });
-}
-
-void daemon_process::configured(const arbiter::node_set& members) {
-    if (resources_) {
-        resources_->configured(members);
-        at_daemon([this] { resources_->look(); });
-    }
-}
-
-void daemon_process::delivered(arbiter::node_id from, const arbiter::message& what) {
-    if (!resources_) {
-        return;
-    }
-    if (const auto* const said = std::get_if<arbiter::report>(&what)) {
-        resources_->received(from, *said);
-    } else {
-        resources_->majority_may_differ();
-    }
-}
-
-// --- what the resources need ---
-
-void daemon_process::run(const std::string& /*resource*/, engines::command what,
-                         engines::engine_commands::on_end ended) {
-    programs_->run(what, [this, ended = std::move(ended)](const engines::command_end& how) {
-        at_daemon([ended, how] { ended(how); });
-    });
-}
-
-std::unique_ptr<daemon::service_set>
-daemon_process::make_services(const std::string& /*resource*/,
-                              const std::vector<services::service_step>& /*steps*/) {
-    const auto tell = [this](void (daemon::local_resource::*what)()) {
-        return [this, what] { at_daemon([this, what] { (resources_->find(resource)->*what)(); }); };
-    };
-    return std::make_unique<node_services>(
-        world_.events, world_.random, services_,
-        node_services::calls{
-            tell(&daemon::local_resource::services_run),
-            tell(&daemon::local_resource::services_stopped),
-            [this](const auto& how) {
-                at_daemon([this, how] { resources_->find(resource)->services_failed(how); });
-            },
-            [this] { at_daemon([this] { resources_->find(resource)->services_synced({}); }); }});
-}
-
-void daemon_process::wake_resources_at(arbiter::instant when) {
-    if (when >= wakes_) {
-        return;
-    }
-    wakes_ = when;
-    world_.events.at(std::max(when, now()), [this, when, life = life_] {
-        if (life == life_ && wakes_ == when) {
-            wakes_ = arbiter::never;
-            at_daemon([this] { resources_->timer(); });
+void daemon_process::call_at(arbiter::instant when, std::function<void()> what) {
+    world_.events.at(when, [this, what = std::move(what), life = life_] {
+        if (life == life_) {
+            paused_ ? held_.push_back(what) : what();
         }
     });
 }
 
-void daemon_process::changed() {
-    if (!std::exchange(telling_, true)) {
-        at_daemon([this] {
-            telling_ = false;
-            tell();
+void daemon_process::carry_out(const daemon::effects::run_command& order) {
+    at_daemon([this, order] {
+        programs_->run(order.what, [this, number = order.number](const arbiter::command_end& how) {
+            post_soon(daemon::events::command_ended{number, how});
         });
-    }
+    });
 }
 
-void daemon_process::tell() {
-    if (const auto news = resources_->news()) {
-        member_.broadcast(*news);
+void daemon_process::carry_out(const daemon::effects::order_services& order) {
+    const auto report = [this](bool has_ended) {
+        at_daemon([this, has_ended, state = chain_->facts().state] {
+            const services::chain_facts now_is = chain_->facts();
+            post(daemon::events::services_reported{resource_name, now_is,
+                                                   has_ended && now_is.state == state});
+        });
+    };
+    if (order.what == daemon::effects::order_services::kind::replace) {
+        chain_ = std::make_unique<node_services>(world_.events, world_.random, services_,
+                                                 [report] { report(true); });
     }
-    const daemon::local_resource* const its = resources_->find(resource);
-    if (its != nullptr && its->is_primary()) {
-        resources_->forget(who_promotes); // has waited for it
-    }
-    if (its != nullptr && its->is_free()) {
-        resources_->forget(who_demotes);
-    }
-}
-
-void daemon_process::refuse(daemon::asker /*who*/, const std::string& why) {
-    problem(why);
+    chain_->carry_out(order);
+    report(false);
 }
 
 void daemon_process::note(const std::string& line) {
@@ -266,56 +211,49 @@ void daemon_process::note(const std::string& line) {
     }
 }
 
-void daemon_process::problem(const std::string& line) {
-    note(line);
-}
-
 // --- people ---
 
+// As with `lockstep --wait 1`: a request that is late must not disturb a later phase of the run.
+void daemon_process::type(daemon::verb what, const std::string& node) {
+    note(fmt::format("lockstep {} {}", name_of(what), node));
+    at_daemon([this, what, node] {
+        call_at(now() + second, [this, who = ask(request_for(what, node))] { give_up(who); });
+    });
+}
+
 void daemon_process::ask_to_promote(bool asked) {
-    if (asked && member_.up()) {
+    if (asked && member().up()) {
         note("lockstep promote");
     }
     at_daemon([this, asked] {
-        if (asked) {
-            resources_->find(resource)->promote(who_promotes);
-        } else {
-            resources_->forget(who_promotes);
-        }
+        give_up(std::exchange(promotion_, asked ? ask(request_for(daemon::verb::promote)) : 0));
     });
 }
 
 void daemon_process::demote() {
     note("lockstep demote");
-    at_daemon([this] { resources_->find(resource)->demote(who_demotes); });
+    at_daemon([this] { ask(request_for(daemon::verb::demote)); });
 }
 
 void daemon_process::release() {
-    note("lockstep release");
-    at_daemon([this] { member_.book->propose(resource, arbiter::set_held{false}); });
+    type(daemon::verb::release);
 }
 
 void daemon_process::evict(arbiter::node_id to) {
-    note(fmt::format("lockstep evict --to {}", to));
-    at_daemon([this, to] { member_.book->propose(resource, arbiter::move_to{to}); });
+    type(daemon::verb::evict, std::to_string(to));
 }
 
 void daemon_process::leave(daemon::departure how) {
-    note(how == daemon::departure::none      ? "lockstep online"
-         : how == daemon::departure::standby ? "lockstep standby"
-                                             : "lockstep leave");
-    at_daemon([this, how] {
-        standby_ =
-            how == daemon::departure::standby || (standby_ && how != daemon::departure::none);
-        if (how == daemon::departure::leaves) {
-            resources_->begin_shutdown(); // as lockstep-leave.service does
-        }
-        resources_->leave(how);
-    });
+    if (how == daemon::departure::leaves) {
+        type(daemon::verb::begin_shutdown); // as lockstep-leave.service does
+    }
+    type(how == daemon::departure::none      ? daemon::verb::online
+         : how == daemon::departure::standby ? daemon::verb::standby
+                                             : daemon::verb::leave);
 }
 
 daemon::explanation daemon_process::explain() const {
-    return daemon::explain(resources_->known_of(resource, name_of));
+    return daemon::explain(core()->resources().known_of(resource_name));
 }
 
 } // namespace lockstep::simulation

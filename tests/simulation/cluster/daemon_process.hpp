@@ -1,6 +1,6 @@
-// lockstepd on one node: the code that ships (daemon/arbiter, daemon/resource), with a loop, a
-// clock and programs in virtual time. All of it takes time, and may fail. Nodes without an engine
-// keep the record and have no resources.
+// lockstepd on one node: the core that ships, with a loop, a clock and programs in virtual time.
+// All of it takes time, and may fail. Nodes without an engine keep the record and have no
+// resources.
 #pragma once
 
 #include <deque>
@@ -9,11 +9,10 @@
 #include <optional>
 #include <string>
 
-#include "daemon/resource/local_resources.hpp"
+#include "simulation/cluster/core_host.hpp"
 #include "simulation/cluster/engine_events.hpp"
 #include "simulation/cluster/node_programs.hpp"
 #include "simulation/cluster/node_services.hpp"
-#include "unit/arbiter/group.hpp"
 
 namespace lockstep::simulation {
 
@@ -26,35 +25,26 @@ struct daemon_settings {
     arbiter::node_id preferred = 0; // none
     bool has_services = false;
     bool fencing_device = false;
+    bool has_leased_address = false;
+    bool quorum_device = false;
 };
 
-class daemon_process final : daemon::node_ports {
+class daemon_process final : public core_host {
 public:
-    static constexpr const char* resource = "data";
+    static constexpr const char* resource_name = "data";
 
-    // `its`: the arbiter's part, by turns there and not.
-    daemon_process(world& in, arbiter::test::member& its, const daemon_settings& settings);
+    daemon_process(world& in, arbiter::test::member& its, arbiter::node_id nodes,
+                   const daemon_settings& settings);
 
-    // It has been started, has ended, stands still or goes on.
-    void started();
-    void ended();
+    // It stands still, or goes on.
     void pause(bool paused);
-    // The same of the engine and the machine.
     void engine_ended();
     // Commands and handlers end; drbdsetup events2 tells only what is different afterwards.
     void engine_replaced() { programs_->engine_ended(); }
     void power_lost();
     // When it runs; not at all if it ends before.
     void at_daemon(std::function<void()> what);
-
-    // --- what the arbiter asks for, and what it has heard ---
-
-    void command(arbiter::engine_command what);
-    void answer(std::uint64_t request, arbiter::fence_answer with);
-    void committed();
-    void configured(const arbiter::node_set& members);
-    void delivered(arbiter::node_id from, const arbiter::message& what);
-    void keep_dropped(bool dropped) { link_dropped_ = dropped; }
+    void post_soon(daemon::event what);
 
     // --- what people type ---
 
@@ -65,56 +55,50 @@ public:
     // `lockstep release`, `lockstep evict --to`
     void release();
     void evict(arbiter::node_id to);
-    // `lockstep standby`, `leave`, `online`
+    // `lockstep standby`, `leave --shutdown`, `online`
     void leave(daemon::departure how);
-    bool is_leaving() const { return resources_ && resources_->is_leaving(); }
-    daemon::local_resources* resources() { return resources_.get(); } // null: it does not run
+    bool is_leaving() const { return core() != nullptr && core()->resources().is_leaving(); }
     service_programs& services() { return services_; }
     node_programs* programs() { return programs_ ? &*programs_ : nullptr; }
     // Of a daemon that runs.
     daemon::explanation explain() const;
 
+    std::function<void(arbiter::node_id)> on_fence;
+    std::function<void()> on_start;
+
 private:
-    static constexpr daemon::asker who_promotes = 1;
-    static constexpr daemon::asker who_demotes = 2;
-
-    // node_ports
-    void run(const std::string& resource, engines::command what,
-             engines::engine_commands::on_end ended) override;
-    std::unique_ptr<daemon::service_set>
-    make_services(const std::string& resource,
-                  const std::vector<services::service_step>& steps) override;
-    void wake_resources_at(arbiter::instant when) override;
     arbiter::instant now() const override { return world_.events.now(); }
-    void changed() override;
-    void refuse(daemon::asker who, const std::string& why) override;
-    void note(const std::string& line) override;
-    void problem(const std::string& line) override;
+    void call_at(arbiter::instant when, std::function<void()> what) override;
+    void started() override;
+    void stopped() override;
+    using core_host::carry_out;
+    void carry_out(const daemon::effects::run_command& order) override;
+    void carry_out(const daemon::effects::order_services& order) override;
+    void carry_out(const daemon::effects::fence& order) override { on_fence(order.node); }
+    void carry_out(const daemon::effects::log& order) override { note(order.line); }
 
-    bool has_engine() const { return member_.id() <= world_.size(); }
-    unsigned side() const { return member_.id() - 1; }
+    bool has_engine() const { return member().id() <= world_.size(); }
+    unsigned side() const { return member().id() - 1; }
     node& engine() const { return *world_.nodes[side()]; }
-    daemon::resource_terms terms() const;
-    void tell();
+    daemon::resource_terms terms();
+    void type(daemon::verb what, const std::string& node = {});
+    void note(const std::string& line);
 
     world& world_;
-    arbiter::test::member& member_;
     const daemon_settings settings_;
 
     // On the node, without the daemon too.
     std::optional<node_programs> programs_;
     service_programs services_;
-    bool link_dropped_ = false; // on its disk
-    bool standby_ = false;      // likewise
 
     // Of the process.
     std::uint64_t life_ = 0;
     bool paused_ = false;
     std::deque<std::function<void()>> held_; // until it goes on
     std::optional<engine_events> events_;
-    bool telling_ = false;
-    instant wakes_ = arbiter::never;
-    std::unique_ptr<daemon::local_resources> resources_;
+    std::unique_ptr<node_services> chain_;
+    std::map<std::uint64_t, daemon::client_number> handlers_; // by their requests
+    daemon::client_number promotion_ = 0;
 };
 
 } // namespace lockstep::simulation

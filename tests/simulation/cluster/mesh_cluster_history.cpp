@@ -179,7 +179,7 @@ private:
             mend(id);
             // The command waits until the daemon has listed the engines.
             world_.run_until([&] {
-                return daemon(id).resources()->find(daemon_process::resource)->engine().has_value();
+                return daemon(id).resource(daemon_process::resource_name)->engine().has_value();
             });
         }
         pass(random_.below(second));

@@ -11,28 +11,36 @@ namespace lockstep::simulation {
 using services::chain_state;
 
 node_services::node_services(event_queue& events, random_source& random, service_programs& programs,
-                             calls tell)
-    : events_(events), random_(random), programs_(programs), tell_(std::move(tell)) {}
+                             std::function<void()> ended)
+    : events_(events), random_(random), programs_(programs), ended_(std::move(ended)) {}
 
 void node_services::give_up(services::verb during) {
     programs_.run = false;
-    state_ = chain_state::stopped;
-    tell_.failed({"clients", during, "broken"});
+    state_ = chain_state::failed;
+    failed_during_ = during;
+    ended_();
 }
 
 node_services::~node_services() {
     ++*asked_;
 }
 
-void node_services::hold_starts(bool is_held) {
-    are_starts_held_ = is_held;
-    if (!is_held && state_ == chain_state::waiting) {
-        start(not_before_);
+void node_services::carry_out(const daemon::effects::order_services& order) {
+    using kind = daemon::effects::order_services::kind;
+    trace({events_.now(), static_cast<std::uint64_t>(order.what), order.not_before});
+    if (order.what == kind::start) {
+        start(order.not_before);
+    } else if (order.what == kind::stop) {
+        go(chain_state::stopping, chain_state::stopped, events_.now());
+    } else if (order.what == kind::hold_starts || order.what == kind::allow_starts) {
+        are_starts_held_ = order.what == kind::hold_starts;
+        if (!are_starts_held_ && state_ == chain_state::waiting) {
+            start(not_before_);
+        }
     }
 }
 
 void node_services::start(arbiter::instant not_before) {
-    trace({events_.now(), 's', not_before});
     not_before_ = not_before;
     if (not_before == arbiter::never || (are_starts_held_ && !programs_.run)) {
         ++*asked_;
@@ -40,20 +48,6 @@ void node_services::start(arbiter::instant not_before) {
         return;
     }
     go(chain_state::starting, chain_state::running, std::max(not_before, events_.now()));
-}
-
-void node_services::stop() {
-    trace({events_.now(), 'x'});
-    go(chain_state::stopping, chain_state::stopped, events_.now());
-}
-
-void node_services::sync() {
-    trace({events_.now(), 'f'});
-    events_.at(events_.now() + millisecond, [this, asked = std::weak_ptr(asked_)] {
-        if (!asked.expired()) {
-            tell_.synced();
-        }
-    });
 }
 
 void node_services::go(chain_state through, chain_state to, instant from) {
@@ -74,13 +68,16 @@ void node_services::go(chain_state through, chain_state to, instant from) {
         };
         programs_.run = to == chain_state::running;
         state_ = to;
-        (to == chain_state::running ? tell_.running : tell_.stopped)();
+        ended_();
     });
 }
 
 services::chain_facts node_services::facts() const {
     services::chain_facts all;
     all.state = state_;
+    if (state_ == chain_state::failed) {
+        all.failure = {"clients", failed_during_, "broken"};
+    }
     services::step_facts& clients = all.steps.emplace_back();
     clients.name = "clients";
     clients.state = programs_.run ? services::step_state::running : services::step_state::stopped;

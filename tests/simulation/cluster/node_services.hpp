@@ -5,7 +5,8 @@
 #include <cstdint>
 #include <functional>
 
-#include "daemon/resource/node_ports.hpp"
+#include "daemon/resource/effects.hpp"
+#include "daemon/services/steps/step_sequence.hpp"
 #include "simulation/world/pair_world.hpp"
 
 namespace lockstep::simulation {
@@ -17,39 +18,28 @@ struct service_programs {
     std::function<void()> on_death;
 };
 
-class node_services final : public daemon::service_set {
+class node_services {
 public:
-    // What the resource is told; when its daemon runs.
-    struct calls {
-        std::function<void()> running;
-        std::function<void()> stopped;
-        std::function<void(const services::chain_failure&)> failed;
-        std::function<void()> synced;
-    };
-
+    // `ended`: an order has come to its end, or they have failed.
     node_services(event_queue& events, random_source& random, service_programs& programs,
-                  calls tell);
-    ~node_services() override;
+                  std::function<void()> ended);
+    ~node_services();
     node_services(const node_services&) = delete;
     node_services& operator=(const node_services&) = delete;
 
-    void start(arbiter::instant not_before) override;
-    void stop() override;
-    void pause() override { ++*asked_; }
-    void hold_starts(bool is_held) override;
-    // These worlds have one resource, and nobody restarts it. relations_test.cpp covers that.
-    void restart(std::size_t /*step*/) override { start(0); }
-    void sync() override;
-    services::chain_facts facts() const override;
+    void carry_out(const daemon::effects::order_services& order);
+    services::chain_facts facts() const;
 
 private:
+    void start(arbiter::instant not_before);
     void give_up(services::verb during);
     void go(services::chain_state through, services::chain_state to, instant from);
 
     event_queue& events_;
     random_source& random_;
     service_programs& programs_;
-    const calls tell_;
+    const std::function<void()> ended_;
+    services::verb failed_during_ = services::verb::start;
     services::chain_state state_ = services::chain_state::unknown;
     bool are_starts_held_ = false;
     arbiter::instant not_before_ = 0; // of the last start()

@@ -42,8 +42,10 @@ std::unique_ptr<world> make_world(const run_options& options) {
 // split, which is a second fault for a pair.
 cluster_settings draw_cluster(std::uint64_t seed, unsigned engines) {
     random_source random(~seed);
-    const daemon_settings daemon{
-        .places = true, .has_services = true, .fencing_device = random.percent(50)};
+    const daemon_settings daemon{.places = true,
+                                 .has_services = true,
+                                 .fencing_device = random.percent(50),
+                                 .has_leased_address = true};
     return {daemon, engines > 2 ? engines : random.percent(70) ? 3U : 5U};
 }
 
@@ -246,7 +248,7 @@ private:
         return engine != nullptr && engine->alive() &&
                engine->state().role == state::role::primary &&
                (resource == nullptr ||
-                resource->services().steps.front().state == services::step_state::running);
+                cluster_.at(id + 1).services().run);
     }
 
     void pass(instant time) {
@@ -282,12 +284,12 @@ private:
                });
     }
 
-    // It stands for a move to that node: no probe can tell that a service would start again.
+    // No probe can tell that a service would start again, so the verdict asks for a move there.
     void confirm_repair(unsigned id) {
-        if (auto* const resource = probes_.resource_on(id);
-            resource != nullptr && resource->doubt()) {
-            cluster_.at(id + 1).resources()->set_doubts({});
-            resource->look();
+        if (const auto* const resource = probes_.resource_on(id);
+            resource != nullptr && resource->doubt() && resource->is_able() &&
+            !resource->is_serving()) {
+            cluster_.at(id + 1).evict(id + 1);
         }
     }
 

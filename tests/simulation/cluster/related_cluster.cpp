@@ -5,8 +5,6 @@
 
 #include <fmt/format.h>
 
-#include "daemon/resource/what_if.hpp"
-
 namespace lockstep::simulation {
 
 using services::chain_state;
@@ -15,49 +13,75 @@ static std::string name_of_node(arbiter::node_id node) {
     return fmt::format("n{}", node);
 }
 
-class related_cluster::machine final : public daemon::node_ports {
+class related_cluster::machine final : public core_host {
 public:
-    machine(related_cluster& in, node_id id) : cluster_(in), id_(id) {}
+    machine(related_cluster& in, node_id id)
+        : core_host(in.group_.at(id), cluster_of(id, nodes)), cluster_(in), id_(id) {}
 
-    void start_daemon() {
-        wakes_ = arbiter_wakes = arbiter::never;
-        is_reporting_ = false;
-        resources = std::make_unique<daemon::local_resources>(
-            *cluster_.group_.at(id_).mind, *this, id_, name_of_node(id_), std::chrono::seconds(1));
-        for (const auto& [name, policy] : cluster_.settings_.named()) {
-            resources->serve(terms_of(name, policy));
-            report_engine(name);
-        }
-        resources->leave(is_standby ? daemon::departure::standby : daemon::departure::none);
-        resources->configured(cluster_.group_.at(id_).book->members());
-    }
-    void stop_daemon() {
-        ++life_;
-        resources.reset();
-    }
     // Never, if the daemon ends before.
     void later(instant delay, std::function<void()> what) {
         cluster_.events_.emplace(cluster_.now_ + delay,
                                  [this, life = life_, what = std::move(what)] {
-                                     if (life == life_ && resources) {
+                                     if (life == life_ && core() != nullptr) {
                                          what();
                                      }
                                  });
     }
     void report_engine(const std::string& resource) {
-        later(cluster_.random.below(5 * millisecond),
-              [this, resource] { resources->engine(resource, cluster_.facts_of(resource, id_)); });
+        later(cluster_.random.below(5 * millisecond), [this, resource] {
+            post(daemon::events::engine_reported{resource, cluster_.facts_of(resource, id_)});
+        });
     }
     instant now() const override { return cluster_.now_; }
 
+    // It stands for daemon/lockstepd/version_follower.hpp.
+    void install() {
+        const std::uint64_t chosen = arbiter::configuration_in(book()->state()).id;
+        if (chosen == installed_ || installation_hangs || std::exchange(is_installing_, true)) {
+            return;
+        }
+        later(cluster_.random.below(second), [this, chosen] {
+            installed_ = chosen;
+            configure();
+            later(cluster_.random.below(second), [this] {
+                is_installing_ = false;
+                post(daemon::events::version_loaded{installed_, true});
+                send({apply::message::kind::installed, installed_});
+            });
+        });
+    }
+
     bool is_on = true;
-    bool is_standby = false;
+    bool installation_hangs = false;
     instant booted = 1;
-    instant arbiter_wakes = arbiter::never;
     std::map<std::string, replica> replicas;
-    std::unique_ptr<daemon::local_resources> resources;
 
 private:
+    void started() override {
+        configure();
+        for (const auto& each : cluster_.settings_.named()) {
+            report_engine(each.first);
+        }
+    }
+    void stopped() override;
+    void call_at(instant when, std::function<void()> what) override {
+        later(when - now(), std::move(what));
+    }
+    void configure() {
+        daemon::events::configured all;
+        for (const auto& [name, policy] : cluster_.settings_.named()) {
+            all.resources.push_back(terms_of(name, policy));
+        }
+        post(all);
+        post(daemon::events::version_loaded{installed_});
+    }
+    void send(const apply::message& what) { core_host::carry_out(daemon::effects::send{what}); }
+    void received(const apply::message& what) override {
+        if (what.what == apply::message::kind::store) {
+            send({apply::message::kind::stored, what.id});
+        }
+    }
+
     daemon::resource_terms terms_of(const std::string& name,
                                     const daemon::resource_policy& policy) const {
         daemon::resource_terms terms;
@@ -69,68 +93,56 @@ private:
         }
         terms.policy = policy;
         terms.policy.services.emplace_back().name = "service";
+        terms.policy.services.back().what = services::unit_step{fmt::format("unit{}", installed_)};
         terms.protects = true;
         return terms;
     }
 
     // As engine_commands does, it runs the commands for one resource in their order.
-    void run(const std::string& resource, engines::command what,
-             engines::engine_commands::on_end ended) override {
+    void carry_out(const daemon::effects::run_command& order) override {
+        const std::string resource = order.resource;
+        const arbiter::engine_command what = order.what;
         instant& ends = last_command_ends_[resource];
         ends = std::max(ends, now()) + cluster_.random.below(50 * millisecond);
-        later(ends - now(), [this, resource, what, ended] {
+        later(ends - now(), [this, resource, what, number = order.number] {
             replica& its = replicas[resource];
             const arbiter::engine_facts facts = cluster_.facts_of(resource, id_);
-            const bool is_refused = what == engines::command::promote
+            const bool is_refused = what == arbiter::engine_command::promote
                                         ? facts.peer_primary || !facts.up_to_date
-                                        : what == engines::command::demote && its.is_started;
-            cluster_.require(what != engines::command::demote_with_errors,
+                                        : what == arbiter::engine_command::demote && its.is_started;
+            cluster_.require(what != arbiter::engine_command::demote_with_errors,
                              fmt::format("{} is demoted by force on {}", resource, id_));
-            if (!is_refused &&
-                (what == engines::command::promote || what == engines::command::demote)) {
-                its.is_primary = what == engines::command::promote;
+            if (!is_refused && (what == arbiter::engine_command::promote ||
+                                what == arbiter::engine_command::demote)) {
+                its.is_primary = what == arbiter::engine_command::promote;
                 cluster_.engines_changed(resource);
             }
-            ended({is_refused ? 11 : 0, false, "refused"});
+            post(daemon::events::command_ended{number, {is_refused ? 11 : 0, false, "refused"}});
         });
     }
-    std::unique_ptr<daemon::service_set>
-    make_services(const std::string& resource, const std::vector<services::service_step>&) override;
-    void wake_resources_at(instant when) override {
-        if (when < wakes_) {
-            wakes_ = when;
-            later(when - std::min(when, now()), [this, when] {
-                if (wakes_ == when) {
-                    wakes_ = arbiter::never;
-                    resources->timer();
-                }
-            });
-        }
+    using core_host::carry_out;
+    void carry_out(const daemon::effects::order_services& order) override;
+    void carry_out(const daemon::effects::state_changed& /*news*/) override { install(); }
+    // A request of these tests has the content of its file in the place of the path.
+    void carry_out(const daemon::effects::run_task& order) override {
+        cluster_.require(order.what != daemon::effects::run_task::kind::sync_services,
+                         order.input + " is about to be demoted by force");
+        order.what == daemon::effects::run_task::kind::read_file
+            ? post(daemon::events::task_ended{order.number, order.input})
+            : core_host::carry_out(order);
     }
-    void changed() override {
-        if (!std::exchange(is_reporting_, true)) {
-            later(0, [this] {
-                is_reporting_ = false;
-                if (const auto news = resources->news()) {
-                    cluster_.group_.at(id_).broadcast(*news);
-                }
-            });
-        }
-    }
-    void refuse(daemon::asker /*who*/, const std::string& /*why*/) override {}
-    void note(const std::string& /*line*/) override {}
-    void problem(const std::string& /*line*/) override {}
 
     related_cluster& cluster_;
     const node_id id_;
     std::uint64_t life_ = 0;
-    instant wakes_ = arbiter::never;
-    bool is_reporting_ = false;
+    std::uint64_t installed_ = 0; // the id of a version
+    bool is_installing_ = false;
+    std::map<std::string, std::shared_ptr<service>> services_;
     std::map<std::string, instant> last_command_ends_;
 };
 
 // As a real chain, it acts only from the loop, and first looks at what runs.
-class related_cluster::service final : public daemon::service_set {
+class related_cluster::service {
 public:
     service(related_cluster& in, node_id node, std::string resource)
         : cluster_(in), host_(*in.machines_[node - 1]), node_(node),
@@ -142,45 +154,53 @@ public:
         };
     }
 
-    void start(instant /*not_before*/) override {
+    ~service() {
+        ++*turn_;
+        own().on_failure = [] {};
+    }
+    service(const service&) = delete;
+    service& operator=(const service&) = delete;
+
+    void carry_out(daemon::effects::order_services::kind what) {
+        using kind = daemon::effects::order_services::kind;
+        cluster_.require(what != kind::pause && what != kind::restart, "nobody has asked for that");
+        if (what == kind::start) {
+            start();
+        } else if (what == kind::stop) {
+            stop();
+        } else if (what != kind::replace) {
+            hold_starts(what == kind::hold_starts);
+        }
+    }
+    void report(bool has_ended) {
+        host_.post(
+            daemon::events::services_reported{resource_, {state_, {{}}, failure_, {}}, has_ended});
+    }
+
+private:
+    void start() {
         if (!std::exchange(is_wanted_, true) || state_ == chain_state::failed) {
             state_ = chain_state::looking;
             next(millisecond, [this] { go_on_starting(); });
         }
     }
-    void stop() override {
+    void stop() {
         is_wanted_ = false;
         if (state_ != chain_state::stopped) {
             state_ = chain_state::stopping;
         }
         next(0, [this] { go_on_stopping(); });
     }
-    void hold_starts(bool is_held) override {
+    void hold_starts(bool is_held) {
         is_held_ = is_held;
         if (state_ == chain_state::waiting) {
             next(0, [this] { go_on_starting(); });
         }
     }
-    void pause() override { cluster_.require(false, "nobody has asked for maintenance"); }
-    void restart(std::size_t /*step*/) override {
-        cluster_.require(false, "nobody has named a step");
-    }
-    void sync() override {
-        cluster_.require(false, resource_ + " is about to be demoted by force");
-    }
-    services::chain_facts facts() const override {
-        services::chain_facts all;
-        all.state = state_;
-        all.steps.resize(1);
-        return all;
-    }
-
-private:
     replica& own() { return host_.replicas[resource_]; }
-    daemon::local_resource& owner() { return *host_.resources->find(resource_); }
     void next(instant delay, std::function<void()> what) {
-        host_.later(delay, [this, turn = ++turn_, what = std::move(what)] {
-            if (turn == turn_) {
+        host_.later(delay, [last = turn_, turn = ++*turn_, what = std::move(what)] {
+            if (turn == *last) {
                 what();
             }
         });
@@ -191,12 +211,14 @@ private:
     void fail(services::verb during) {
         state_ = chain_state::failed;
         own().is_running &= during == services::verb::stop;
-        next(0, [this, during] { owner().services_failed({"service", during, "it is broken"}); });
+        failure_ = {"service", during, "it is broken"};
+        next(0, [this] { report(true); });
     }
 
     void go_on_starting() {
         if (!own().is_running && is_held_) {
             state_ = chain_state::waiting;
+            report(false);
             return;
         }
         state_ = chain_state::starting;
@@ -210,7 +232,7 @@ private:
             }
             own().is_running = true;
             state_ = chain_state::running;
-            owner().services_run();
+            report(true);
         });
     }
     void go_on_stopping() {
@@ -224,7 +246,7 @@ private:
             }
             own().is_started = false;
             state_ = chain_state::stopped;
-            owner().services_stopped();
+            report(true);
         });
     }
 
@@ -235,13 +257,23 @@ private:
     chain_state state_ = chain_state::unknown;
     bool is_wanted_ = false;
     bool is_held_ = false;
-    std::uint64_t turn_ = 0;
+    std::optional<services::chain_failure> failure_;
+    const std::shared_ptr<std::uint64_t> turn_ = std::make_shared<std::uint64_t>(0);
 };
 
-std::unique_ptr<daemon::service_set>
-related_cluster::machine::make_services(const std::string& resource,
-                                        const std::vector<services::service_step>&) {
-    return std::make_unique<service>(cluster_, id_, resource);
+void related_cluster::machine::stopped() {
+    ++life_;
+    is_installing_ = false;
+    services_.clear();
+}
+
+void related_cluster::machine::carry_out(const daemon::effects::order_services& order) {
+    if (order.what == daemon::effects::order_services::kind::replace) {
+        services_.erase(order.resource);
+        services_[order.resource] = std::make_shared<service>(cluster_, id_, order.resource);
+    }
+    services_.at(order.resource)->carry_out(order.what);
+    later(0, [this, resource = order.resource] { services_.at(resource)->report(false); });
 }
 
 related_cluster::related_cluster(std::uint64_t seed, const std::string& text)
@@ -250,13 +282,11 @@ related_cluster::related_cluster(std::uint64_t seed, const std::string& text)
           settings::parse_document(text, "lockstep.conf").and_then(daemon::policies::read).value()),
       group_(seed, nodes) {
     create_records();
+    std::vector<arbiter::test::whole_daemon*> all;
     for (node_id node = 1; node <= nodes; ++node) {
-        machines_.push_back(std::make_unique<machine>(*this, node));
-        group_.at(node).around = this;
+        all.push_back(machines_.emplace_back(std::make_unique<machine>(*this, node)).get());
     }
-    for (const auto& each : machines_) {
-        each->start_daemon();
-    }
+    group_.run_daemons(all);
 }
 
 related_cluster::~related_cluster() = default;
@@ -295,43 +325,6 @@ void related_cluster::advance(instant time) {
     }
 }
 
-void related_cluster::command_for(node_id at, const std::string& resource,
-                                  arbiter::engine_command what) {
-    machines_[at - 1]->later(0, [this, at, resource, what] { daemon_on(at).obey(resource, what); });
-}
-
-void related_cluster::committed_for(node_id at, const std::string& resource,
-                                    const arbiter::resource_record&) {
-    machines_[at - 1]->later(0, [this, at, resource] { daemon_on(at).committed(resource); });
-}
-
-void related_cluster::set_timer(node_id at, instant when) {
-    machine& host = *machines_[at - 1];
-    if (std::exchange(host.arbiter_wakes, when) != when && when != arbiter::never) {
-        host.later(when - std::min(when, now_), [this, &host, at, when] {
-            if (host.arbiter_wakes == when) {
-                host.arbiter_wakes = arbiter::never;
-                group_.at(at).mind->timer();
-            }
-        });
-    }
-}
-
-void related_cluster::configured(node_id at, const arbiter::node_set& members) {
-    if (machine& host = *machines_[at - 1]; host.resources) {
-        host.resources->configured(members);
-        host.later(0, [&host] { host.resources->look(); });
-    }
-}
-
-void related_cluster::delivered(node_id at, node_id from, const arbiter::message& what) {
-    if (const auto* const report = std::get_if<arbiter::report>(&what)) {
-        daemon_on(at).received(from, *report);
-    } else {
-        daemon_on(at).majority_may_differ();
-    }
-}
-
 arbiter::engine_facts related_cluster::facts_of(const std::string& resource, node_id node) {
     arbiter::engine_facts facts;
     facts.running = true;
@@ -360,9 +353,8 @@ void related_cluster::set_power(node_id node, bool is_on) {
     if (is_on) {
         host.booted = now_;
         group_.start(node);
-        host.start_daemon();
     } else {
-        host.stop_daemon();
+        group_.crash(node);
     }
     for (auto& [name, its] : host.replicas) {
         if (is_on) {
@@ -376,19 +368,12 @@ void related_cluster::set_power(node_id node, bool is_on) {
         }
         engines_changed(name);
     }
-    if (!is_on) {
-        group_.crash(node);
-    }
 }
 
 void related_cluster::restart_daemon(node_id node) {
-    machine& host = *machines_[node - 1];
-    host.is_standby = host.resources->is_leaving();
-    host.stop_daemon();
     group_.crash(node);
     advance(random.below(second));
     group_.start(node);
-    host.start_daemon();
 }
 
 void related_cluster::break_service(const std::string& resource, node_id node) {
@@ -397,26 +382,52 @@ void related_cluster::break_service(const std::string& resource, node_id node) {
     at(resource, node).on_failure();
 }
 
+// The command waits for a second, so that it does not disturb the later ones.
+bool related_cluster::is_accepted(node_id node, const daemon::request& what,
+                                  core_host::on_answer answered) {
+    machine& host = *machines_[node - 1];
+    const bool is_patient = static_cast<bool>(answered);
+    const auto is_refused = std::make_shared<bool>(false);
+    const auto who = host.ask(what, [is_refused, answered = std::move(answered)](const auto& said) {
+        *is_refused = said.code != 0;
+        if (answered) {
+            answered(said);
+        }
+    });
+    if (!is_patient) {
+        host.later(second, [&host, who] { host.give_up(who); });
+    }
+    return !*is_refused;
+}
+
 bool related_cluster::evict(const std::string& resource, std::optional<node_id> to) {
-    const node_id node = machines_[0]->is_on ? 1 : 2;
-    const auto planned = daemon::plan_eviction(daemon_on(node).node().plan.input(), resource, to,
-                                               name_of_node, name_of_node);
-    return planned &&
-           group_.at(node).book->propose(planned->recorded_for, arbiter::move_to{planned->to});
+    return is_accepted(machines_[0]->is_on ? 1 : 2,
+                       {daemon::verb::evict, resource, to ? name_of_node(*to) : ""});
 }
 
 bool related_cluster::restart(const std::string& resource) {
     const node_id node = place_of(resource);
-    daemon::local_resource* const its = node != 0 ? daemon_on(node).find(resource) : nullptr;
-    if (its == nullptr || !its->runs()) {
-        return false;
-    }
-    its->restart(std::nullopt);
-    return true;
+    return node != 0 && is_accepted(node, {daemon::verb::restart, resource, {}});
 }
 
-daemon::local_resources& related_cluster::daemon_on(node_id node) {
-    return *machines_[node - 1]->resources;
+void related_cluster::set_standby(node_id node, bool is_on) {
+    is_accepted(node, {is_on ? daemon::verb::standby : daemon::verb::online, {}, {}});
+}
+
+bool related_cluster::apply(node_id node, core_host::on_answer answered) {
+    const auto chosen = arbiter::configuration_in(daemon_on(node).book()->state());
+    daemon::request what{daemon::verb::apply_version, {}, {}};
+    what.argument = apply::encode(apply::version{chosen.number + 1, ++versions_made_, chosen.id});
+    return is_accepted(node, what, std::move(answered));
+}
+
+void related_cluster::hang_installation(node_id node, bool hangs) {
+    machines_[node - 1]->installation_hangs = hangs;
+    machines_[node - 1]->install();
+}
+
+const core_host& related_cluster::daemon_on(node_id node) const {
+    return *machines_[node - 1];
 }
 
 related_cluster::replica& related_cluster::at(const std::string& resource, node_id node) {

@@ -1,6 +1,6 @@
-// Three nodes with many resources of three replicas each, in virtual time. The arbiter, the
-// placement and the resources are the code that ships, and read a real lockstep.conf. Engines and
-// services are models, which check the relations at each start and stop.
+// Three nodes with many resources of three replicas each, in virtual time. The daemon's core is the
+// code that ships, and reads a real lockstep.conf. Engines, services and the installation of files
+// are models; the services check the relations at each start and stop.
 #pragma once
 
 #include <functional>
@@ -9,13 +9,12 @@
 #include <string>
 #include <vector>
 
-#include "daemon/resource/local_resources.hpp"
+#include "simulation/cluster/core_host.hpp"
 #include "simulation/world/random.hpp"
-#include "unit/arbiter/group.hpp"
 
 namespace lockstep::simulation {
 
-class related_cluster final : arbiter::test::surroundings {
+class related_cluster {
 public:
     using node_id = arbiter::node_id;
     using instant = arbiter::instant;
@@ -37,17 +36,21 @@ public:
 
     // The nodes are called n1, n2 and n3. Each resource needs a section, and gets one service.
     related_cluster(std::uint64_t seed, const std::string& settings);
-    ~related_cluster() override;
+    ~related_cluster();
 
     void advance(instant time);
     void set_power(node_id node, bool is_on);
     void restart_daemon(node_id node);
     void break_service(const std::string& resource, node_id node);
-    // These two do what the commands do. False: the command is refused.
+    // The commands of `lockstep`. False: it is refused at once.
     bool evict(const std::string& resource, std::optional<node_id> to = {});
     bool restart(const std::string& resource);
+    void set_standby(node_id node, bool is_on);
+    // The new version has another unit for each service. `answered` gets the command's result.
+    bool apply(node_id node, core_host::on_answer answered = {});
+    void hang_installation(node_id node, bool hangs);
 
-    daemon::local_resources& daemon_on(node_id node);
+    const core_host& daemon_on(node_id node) const;
     replica& at(const std::string& resource, node_id node);
     node_id place_of(const std::string& resource); // of the running service; 0: none
     const daemon::policies& settings() const { return settings_; }
@@ -61,19 +64,7 @@ private:
     class machine;
     class service;
 
-    void command(node_id /*at*/, arbiter::engine_command /*what*/) override {}
-    void command_for(node_id at, const std::string& resource,
-                     arbiter::engine_command what) override;
-    void committed_for(node_id at, const std::string& resource,
-                       const arbiter::resource_record& record) override;
-    void answer(node_id /*at*/, std::uint64_t /*request*/, arbiter::fence_answer) override {}
-    void keep_dropped(node_id /*at*/, bool /*dropped*/) override {}
-    void fence(node_id /*at*/, node_id /*which*/) override {}
-    void set_timer(node_id at, instant when) override;
-    instant now() const override { return now_; }
-    void configured(node_id at, const arbiter::node_set& members) override;
-    void delivered(node_id at, node_id from, const arbiter::message& what) override;
-
+    bool is_accepted(node_id node, const daemon::request& what, core_host::on_answer answered = {});
     void create_records();
     void engines_changed(const std::string& resource);
     arbiter::engine_facts facts_of(const std::string& resource, node_id node);
@@ -87,6 +78,7 @@ private:
     std::multimap<instant, std::function<void()>> events_;
     instant now_ = 100 * second;
     std::map<std::string, instant> last_ran_;
+    std::uint64_t versions_made_ = 0;
     std::string log_;
     std::string failure_;
 };

@@ -13,7 +13,6 @@ namespace {
 
 using namespace lockstep;
 using arbiter::node_id;
-using daemon::departure;
 using simulation::related_cluster;
 
 constexpr arbiter::instant second = related_cluster::second;
@@ -36,7 +35,7 @@ void a_group_starts_in_order_and_stops_in_reverse(void**) {
         happens(cluster, "-web@3 -app@3 +app@3 +web@3");
         cluster.restart_daemon(3);
         happens(cluster, "");
-        cluster.daemon_on(3).leave(departure::standby);
+        cluster.set_standby(3, true);
         happens(cluster, "-web@3 -app@3 -db@3 +db@1 +app@1 +web@1");
         cluster.set_power(1, false);
         happens(cluster, "+db@2 +app@2 +web@2");
@@ -54,16 +53,16 @@ void a_stop_that_fails_cancels_the_move_of_the_whole_group(void**) {
             if (seed % 4 < 2) {
                 assert_true(cluster.evict("web", 2));
             } else {
-                cluster.daemon_on(1).leave(departure::standby);
+                cluster.set_standby(1, true);
             }
         };
         assert_true(cluster.restart("db"));
         happens(cluster, undone);
-        assert_false(cluster.daemon_on(1).find("db")->control().restart_problem().empty());
+        assert_false(cluster.daemon_on(1).resource("db")->control().restart_problem().empty());
         for (int attempt = 0; attempt < 2; ++attempt) {
             move();
             happens(cluster, undone);
-            assert_true(cluster.daemon_on(1).find("db")->cancelled_move().find(
+            assert_true(cluster.daemon_on(1).resource("db")->cancelled_move()->cancellation().find(
                             "could not be stopped") != std::string::npos);
         }
         cluster.at(is_last ? "db" : "app", 1).cannot_stop = false;
@@ -84,6 +83,27 @@ void an_application_that_is_broken_everywhere_leaves_its_database_alone_in_the_e
     assert_string_equal(cluster.failure().c_str(), "");
     assert_true(cluster.take_events().find("db") == std::string::npos);
     assert_int_not_equal(cluster.place_of("db"), 0);
+}
+
+void an_applied_version_restarts_the_group_and_a_node_without_it_takes_nothing_over(void**) {
+    for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+        related_cluster cluster(seed, stack);
+        happens(cluster, "+db@1 +app@1 +web@1");
+        int code = -1;
+        assert_true(cluster.apply(2, [&code](const daemon::answer& said) { code = said.code; }));
+        happens(cluster, "-web@1 -app@1 -db@1 +db@1 +app@1 +web@1");
+        assert_int_equal(code, 0);
+        cluster.hang_installation(2, true);
+        assert_true(cluster.apply(1));
+        happens(cluster, "-web@1 -app@1 -db@1 +db@1 +app@1 +web@1");
+        assert_false(cluster.apply(2));
+        cluster.set_power(1, false);
+        happens(cluster, "+db@3 +app@3 +web@3");
+        cluster.hang_installation(2, false);
+        happens(cluster, "");
+        assert_true(cluster.evict("db", 2));
+        happens(cluster, "-web@3 -app@3 -db@3 +db@2 +app@2 +web@2");
+    }
 }
 
 void thirty_resources_are_spread_at_the_start_and_after_a_loss(void**) {
@@ -148,7 +168,7 @@ std::string run_history(std::uint64_t seed, const std::string& settings) {
         const auto node = static_cast<node_id>(random.between(1, 3));
         const std::string resource =
             fmt::format("r{}", random.below(cluster.settings().named().size()));
-        const auto kind = random.below(7);
+        const auto kind = random.below(8);
         if (kind == 0) {
             cluster.set_power(off != 0 ? off : node, off != 0);
             off = off != 0 ? 0 : node;
@@ -160,10 +180,11 @@ std::string run_history(std::uint64_t seed, const std::string& settings) {
         } else if (kind == 2) {
             cluster.break_service(resource, node);
         } else if (kind == 3) {
-            cluster.daemon_on(node).leave(random.percent(60) ? departure::standby
-                                                             : departure::none);
+            cluster.set_standby(node, random.percent(60));
         } else if (kind == 4) {
             cluster.restart(resource);
+        } else if (kind == 5) {
+            cluster.apply(node);
         } else {
             cluster.evict(resource);
         }
@@ -172,7 +193,7 @@ std::string run_history(std::uint64_t seed, const std::string& settings) {
         cluster.set_power(off, true);
     }
     for (node_id node = 1; node <= 3; ++node) {
-        cluster.daemon_on(node).leave(departure::none);
+        cluster.set_standby(node, false);
         for (const auto& each : cluster.settings().named()) {
             cluster.at(each.first, node).is_broken = false;
         }
@@ -186,8 +207,8 @@ std::string run_history(std::uint64_t seed, const std::string& settings) {
     }
     for (const auto& each : cluster.settings().named()) {
         if (cluster.place_of(each.first) == 0) {
-            const auto why = daemon::explain(cluster.daemon_on(1).known_of(
-                each.first, [](node_id node) { return std::to_string(node); }));
+            const auto why =
+                daemon::explain(cluster.daemon_on(1).core()->resources().known_of(each.first));
             return fmt::format("{} does not run after {}: {}; {}", each.first, history, why.why,
                                why.evidence);
         }
@@ -221,6 +242,8 @@ int main() {
         cmocka_unit_test(a_stop_that_fails_cancels_the_move_of_the_whole_group),
         cmocka_unit_test(
             an_application_that_is_broken_everywhere_leaves_its_database_alone_in_the_end),
+        cmocka_unit_test(
+            an_applied_version_restarts_the_group_and_a_node_without_it_takes_nothing_over),
         cmocka_unit_test(thirty_resources_are_spread_at_the_start_and_after_a_loss),
         cmocka_unit_test(no_history_violates_a_relation_circles_or_leaves_a_resource_down),
     };

@@ -1,16 +1,14 @@
 #include "simulated_probes.hpp"
 
 #include "agent/status/verdict.hpp"
-#include "daemon/resource/resource_report.hpp"
-#include "daemon/supervision/cluster_faults.hpp"
+#include "daemon/core/cluster_faults.hpp"
+#include "daemon/core/status.hpp"
 #include "kernel/control/binding/resource_target.hpp"
 
 namespace lockstep::simulation {
 
-daemon::local_resource* simulated_probes::resource_on(unsigned id) {
-    return cluster_.at(id + 1).resources() != nullptr
-               ? cluster_.at(id + 1).resources()->find("data")
-               : nullptr;
+const daemon::local_resource* simulated_probes::resource_on(unsigned id) {
+    return cluster_.at(id + 1).resource(daemon_process::resource_name);
 }
 
 void simulated_probes::run() {
@@ -34,7 +32,7 @@ void simulated_probes::run() {
         cluster_.split(parts);
     }
     for (unsigned id = 0; id < cluster_.size(); ++id) {
-        if (resource_on(id) == nullptr) {
+        if (!cluster_.daemon_up(id + 1)) {
             supervisors_.erase(id);
         } else if (injected[id].daemon_hangs == arbiter::never) {
             examine(id, isolated.contains(id) ? arbiter::node_set{} : unreachable);
@@ -65,7 +63,15 @@ supervision::engine_sample simulated_probes::sample(unsigned id) {
 }
 
 void simulated_probes::examine(unsigned id, const arbiter::node_set& unreachable) {
-    daemon::local_resource& resource = *resource_on(id);
+    supervision::node_health health;
+    if (age(injected[id].system_disk_hangs) > 10 * second) {
+        health.faults.push_back({"system-disk", "", "writes hang"});
+    }
+    if (resource_on(id) == nullptr) {
+        cluster_.at(id + 1).post(daemon::events::probed{.health = health});
+        return;
+    }
+    const daemon::local_resource& resource = *resource_on(id);
     const supervision::diagnosis found =
         supervisors_.try_emplace(id, "data")
             .first->second.examine(
@@ -76,11 +82,12 @@ void simulated_probes::examine(unsigned id, const arbiter::node_set& unreachable
                  .fence_handler = {!cluster_.at(id + 1).programs()->has_hung_handler()},
                  .disk_is_being_probed = cluster_.engine(id + 1)->data_disk(0).faults.hung},
                 cluster_.engines.events.now());
-    health_[id + 1].faults = found.faults;
-    health_[id + 1].unconnected["data"] = supervision::unconnected_peers(resource);
-    resource.probed({found.obstacle, false, unreachable, {1, 2, 3, 4, 5}, found.disk_hangs});
+    health.faults.insert(health.faults.end(), found.faults.begin(), found.faults.end());
+    health.takeovers[resource.name()].is_checked = true;
+    cluster_.at(id + 1).post(daemon::events::probed{
+        {{resource.name(), {found.obstacle, found.disk_hangs}}}, unreachable, {}, {}, health});
     for (const supervision::remedy& each : found.remedies) {
-        cluster_.at(id + 1).resources()->node().ports.note(each.reason);
+        cluster_.engines.say(id, each.reason);
         apply(id, each);
     }
 }
@@ -104,47 +111,14 @@ void simulated_probes::apply(unsigned id, const supervision::remedy& what) {
 }
 
 bool simulated_probes::says_safe(unsigned id) {
-    if (cluster_.at(id + 1).resources() == nullptr || injected[id].daemon_hangs != arbiter::never) {
+    const daemon::node_core* const core = cluster_.at(id + 1).core();
+    if (core == nullptr || injected[id].daemon_hangs != arbiter::never) {
         return false;
     }
-    const daemon::node_situation& here = cluster_.at(id + 1).resources()->node();
-    const arbiter::ledger& book = here.arbiter.book();
-    const auto* const record = book.committed_resource("data");
-    status::cluster_status cluster;
-    health_.try_emplace(here.self);
-    cluster.self = std::to_string(here.self);
-    cluster.majority = book.open();
-    for (const auto& [voter, votes] : book.state().cluster.nodes) {
-        cluster.voters.push_back({std::to_string(voter), votes, book.members().contains(voter)});
-        using dispensable = status::cluster_status::voter::dispensable;
-        cluster.voters.back().is_dispensable =
-            book.would_decide_without(voter, false) ? dispensable::yes : dispensable::no;
-    }
-    for (const auto& [where, what] :
-         supervision::cluster_faults({here, health_, book.members(), {}, {}})) {
-        if (what.level == supervision::severity::failed) {
-            cluster.faults.push_back({std::to_string(where), what.part, what.resource, what.text});
-        }
-    }
-    for (const arbiter::node_id each : book.members()) {
-        if (age(injected[each - 1].system_disk_hangs) > 10 * second) {
-            cluster.faults.push_back({std::to_string(each), "system-disk", "", "writes hang"});
-        }
-    }
-    status::cluster_status::resource resource{
-        "data", record != nullptr, record != nullptr && record->held, "self", true, {}};
-    for (const auto& [host, said] : here.reports.of("data")) {
-        resource.replicas.push_back(
-            {std::to_string(host), said.primary,
-             said.up_to_date && record != nullptr && record->in_sync.contains(host), said.connected,
-             said.able, said.trouble.text(), "none", true});
-    }
-    if (const auto* const local = resource_on(id); local != nullptr && local->is_mesh()) {
-        resource.has_all_hosts = daemon::has_all_hosts(*local);
-    }
-    resource.was_recorded = true;
-    cluster.resources = {resource};
-    return status::verdict_of({cluster}, "data", std::nullopt).is_safe();
+    const daemon::host_status host{[](const std::string& /*resource*/) { return std::nullopt; }};
+    return status::verdict_of({daemon::status_of(*core, host)}, daemon_process::resource_name,
+                              std::nullopt)
+        .is_safe();
 }
 
 } // namespace lockstep::simulation

@@ -1,5 +1,5 @@
-// The probes of all daemons of a cluster. They feed the shipped engine_supervisor, cluster_faults
-// and outlook, and apply the remedies. Heartbeats are modelled by their deadline.
+// The probes of all daemons of a cluster. They feed the shipped engine_supervisor and the core,
+// and apply the remedies. Heartbeats are modelled by their deadline.
 #pragma once
 
 #include <map>
@@ -29,7 +29,7 @@ public:
     // A few times a second.
     void run();
     bool says_safe(unsigned id);
-    daemon::local_resource* resource_on(unsigned id);
+    const daemon::local_resource* resource_on(unsigned id);
 
     std::vector<node_faults> injected;
 
@@ -43,7 +43,6 @@ private:
 
     cluster& cluster_;
     std::map<unsigned, supervision::engine_supervisor> supervisors_;
-    std::map<arbiter::node_id, supervision::node_health> health_;
     std::set<unsigned> isolated_;
 };
 

@@ -30,9 +30,10 @@ struct run_options {
     bool growing = false;
     bool commands = false;
     bool recovering = false;
-    bool edges = false;        // faults and commands come just after a state has changed
-    bool dense = false;        // more faults and commands, on small devices
-    bool swarm = false;        // few kinds of them in each history, and these often
+    bool edges = false; // faults and commands come just after a state has changed
+    bool dense = false; // more faults and commands, on small devices
+    bool swarm = false; // few kinds of them in each history, and these often
+    bool quorum_device = false;
     bool congested = false;    // protocol A, and a Primary that does not wait for a slow link
     bool numbered = false;     // each node takes the other for DRBD 9, and speaks its language
     bool foreign = false;      // each node takes the other for the in-kernel DRBD

@@ -54,7 +54,7 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 27> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 28> flags = {{
         {options.all_faults, "--all-faults"},
         {options.primaries, "--primaries"},
         {options.partial, "--partial"},
@@ -76,6 +76,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         {options.edges, "--edges"},
         {options.dense, "--dense"},
         {options.swarm, "--swarm"},
+        {options.quorum_device, "--quorum-device"},
         {options.congested, "--congested"},
         {options.foreign, "--foreign"},
         {options.numbered, "--numbered"},
@@ -163,6 +164,8 @@ int main(int argc, char** argv) try {
                  "faults and commands come just after a state has changed");
     app.add_flag("--dense", options.dense, "more faults and commands, on small devices");
     app.add_flag("--swarm", options.swarm, "few kinds of faults and commands in each history");
+    app.add_flag("--quorum-device", options.quorum_device, "two nodes and a quorum device")
+        ->needs("--cluster");
     app.add_flag("--all-faults", options.all_faults, "every fault of machines, links and disks")
         ->excludes("--maintenance", "--partial");
     app.add_flag("--congested", options.congested, "on-congestion is pull-ahead or disconnect")
@@ -186,8 +189,9 @@ int main(int argc, char** argv) try {
         "--digest", [] { trace_digest = 0; }, "print a digest of each run, to compare two builds");
     app.add_flag("--ignore-flush", options.ignore_flush, "sabotage: disks do not flush");
     app.add_flag("--ignore-fua", options.ignore_fua, "sabotage: disks do not honour FUA");
-    for (const char* each : {"--growing", "--commands", "--edges", "--swarm", "--foreign",
-                             "--numbered", "--v09", "--story", "--ignore-flush", "--ignore-fua"}) {
+    for (const char* each :
+         {"--growing", "--commands", "--edges", "--swarm", "--foreign", "--quorum-device",
+          "--numbered", "--v09", "--story", "--ignore-flush", "--ignore-fua"}) {
         app.get_option("--mesh")->excludes(each);
     }
     CLI11_PARSE(app, argc, argv);

@@ -99,10 +99,12 @@ void every_message_reads_as_it_was_written(void**) {
 }
 
 void a_reason_arrives_whole_or_without_its_last_clause(void**) {
-    const auto received = [](const std::string& trouble, std::uint8_t format) {
+    const auto received = [](const std::string& text, std::uint8_t format) {
         report sent{true, {{}}};
-        sent.resources[0].trouble = trouble;
-        return std::get<report>(decode_message(encode(sent, format)).value()).resources[0].trouble;
+        sent.resources[0].trouble = {trouble::kind::other, {}, text};
+        return std::get<report>(decode_message(encode(sent, format)).value())
+            .resources[0]
+            .trouble.text();
     };
     const std::string cause =
         "unit postgresql@15-main.service could not be started: exit code 1: the "
@@ -179,10 +181,35 @@ void fields_that_cannot_be_are_refused_behind_a_good_checksum(void**) {
     assert_false(decode_message(bad).has_value());
 }
 
+// Daemons of 0.3.0 act on these sentences, so they must survive any rewording.
+void troubles_keep_their_meaning_beside_release_0_3_0(void**) {
+    const auto sent_as = [](const trouble& what, std::uint8_t format) {
+        report sent{true, {{}}};
+        sent.resources[0].trouble = what;
+        return encode(sent, format);
+    };
+    const auto received = [&](const trouble& what, std::uint8_t format) {
+        return std::get<report>(decode_message(sent_as(what, format)).value()).resources[0].trouble;
+    };
+    const trouble forced{trouble::kind::other, {}, "why", trouble::force::after_sync};
+    for (const auto& [what, sentence] :
+         {std::pair{trouble{trouble::kind::excluded}, "lockstep.conf excludes this node"},
+          {{trouble::kind::distant_copy},
+           "it is a distant copy, which only lockstep takeover promotes"},
+          {forced, "demoted by force after a sync: why"}}) {
+        assert_true(sent_as(what, 4) == sent_as({trouble::kind::other, {}, sentence}, 4));
+        assert_true(received(what, 4) == what);
+    }
+    const trouble failed{trouble::kind::stop_failed, "unit x", "why", trouble::force::without_sync};
+    assert_true(received(failed, codec_format) == failed);
+    assert_string_equal(received(failed, 4).text().c_str(), failed.text().c_str());
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
+        cmocka_unit_test(troubles_keep_their_meaning_beside_release_0_3_0),
         cmocka_unit_test(the_state_reads_as_it_was_written),
         cmocka_unit_test(every_message_reads_as_it_was_written),
         cmocka_unit_test(every_bit_that_is_changed_is_noticed),

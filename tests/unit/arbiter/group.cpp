@@ -13,7 +13,27 @@ namespace lockstep::arbiter::test {
 
 void member::broadcast(const message& what) {
     in_.is_idle_ = false;
-    outbox.push_back(what);
+    outbox.emplace_back(std::in_place_index<0>, what);
+}
+
+void member::broadcast_other(std::any what) {
+    in_.is_idle_ = false;
+    outbox.emplace_back(std::in_place_index<1>, std::move(what));
+}
+
+void member::check_commits() {
+    const ledger& its = *running_ledger();
+    const auto is_new = [this](const std::string& name, const record_head* record) {
+        return record != nullptr && std::exchange(checked_[name], record->at) != record->at;
+    };
+    if (is_new("", its.committed_cluster())) {
+        cluster_committed();
+    }
+    for (const auto& [name, record] : its.state().resources) {
+        if (is_new(name, its.committed_resource(name))) {
+            committed(name);
+        }
+    }
 }
 
 void member::store(const ledger_state& state) {
@@ -25,19 +45,19 @@ void member::store(const ledger_state& state) {
 }
 
 void member::committed(const std::string& resource) {
-    const resource_record& record = *book->committed_resource(resource);
+    const resource_record& record = *running_ledger()->committed_resource(resource);
     in_.committed(*this, resource, record);
     if (around != nullptr) {
-        around->committed_for(id_, resource, record);
+        around->committed(id_, record);
     }
 }
 
 void member::cluster_committed() {
-    in_.committed(*this, "", *book->committed_cluster());
+    in_.committed(*this, "", *running_ledger()->committed_cluster());
 }
 
-void member::command(const std::string& resource, engine_command what) {
-    around->command_for(id_, resource, what);
+void member::command(const std::string& /*resource*/, engine_command what) {
+    around->command(id_, what);
 }
 
 void member::answer(const std::string& /*resource*/, std::uint64_t request, fence_answer with) {
@@ -67,6 +87,10 @@ void member::problem(const std::string& what) {
 }
 
 void member::start() {
+    if (daemon != nullptr) {
+        daemon->start(in_.random_());
+        return;
+    }
     mind = std::make_unique<arbiter>(id_, disk, in_.random_(), *this);
     book = &mind->book();
 }
@@ -76,6 +100,9 @@ void member::stop(bool last_store_arrives) {
         disk = storing;
     }
     storing.reset();
+    if (daemon != nullptr) {
+        daemon->stop();
+    }
     mind.reset();
     book = nullptr;
     outbox.clear();
@@ -124,6 +151,16 @@ void group::start(node_id node) {
     reconfigure();
 }
 
+void group::run_daemons(const std::vector<whole_daemon*>& all) {
+    for (const auto& each : members_) {
+        each->stop(true);
+        each->daemon = all.at(each->id() - 1);
+        each->start();
+    }
+    reconfigure();
+    settle();
+}
+
 // New rings wherever the members of a ring are not those who hear each other.
 void group::reconfigure() {
     is_idle_ = false;
@@ -158,10 +195,8 @@ void group::reconfigure() {
             at(node).ring = next;
             at(node).position = 0;
             at(node).in_ring = true;
-            if (at(node).around != nullptr) {
-                at(node).around->configured(node, nodes);
-            }
-            at(node).mind->configured(nodes);
+            at(node).daemon != nullptr ? at(node).daemon->configured(nodes)
+                                       : at(node).mind->configured(nodes);
         }
     }
 }
@@ -204,14 +239,18 @@ void group::go_together(const std::vector<member*>& some) {
 
 void group::deliver(member& to) {
     const sent& what = rings_[to.ring].order[to.position++];
-    note_heads(to.book->state());
-    to.mind->delivered(what.from, what.what);
-    note_change({}, to.book->state().cluster);
-    for (const auto& [name, record] : to.book->state().resources) {
-        note_change(name, record);
+    if (what.what == nullptr) {
+        if (to.daemon != nullptr) {
+            to.daemon->delivered(what.from, what.other);
+        }
+        return;
     }
-    if (to.around != nullptr) {
-        to.around->delivered(to.id(), what.from, what.what);
+    note_heads(to.running_ledger()->state());
+    to.daemon != nullptr ? to.daemon->delivered(what.from, *what.what)
+                         : to.mind->delivered(what.from, *what.what);
+    note_change({}, to.running_ledger()->state().cluster);
+    for (const auto& [name, record] : to.running_ledger()->state().resources) {
+        note_change(name, record);
     }
 }
 
@@ -226,12 +265,18 @@ void group::note_heads(const ledger_state& before) {
 }
 
 void group::order(member& from) {
+    if (auto* const other = std::get_if<std::any>(&from.outbox.front())) {
+        rings_[from.ring].order.push_back({from.id(), nullptr, std::move(*other)});
+        from.outbox.pop_front();
+        return;
+    }
+    const message& next = std::get<message>(from.outbox.front());
     // Members often say the same, one after the other: that is decoded once.
-    std::vector<std::byte> bytes = encode(from.outbox.front());
+    std::vector<std::byte> bytes = encode(next);
     if (on_bytes) {
         on_bytes(from.id(), bytes);
     }
-    auto& [last_bytes, last] = last_decoded_.at(from.outbox.front().index());
+    auto& [last_bytes, last] = last_decoded_.at(next.index());
     if (bytes != last_bytes) {
         auto read = decode_message(bytes);
         if (!read) {
@@ -241,7 +286,7 @@ void group::order(member& from) {
         last_bytes = std::move(bytes);
         last = &decoded_.emplace_back(std::move(*read));
     }
-    rings_[from.ring].order.push_back({from.id(), *last});
+    rings_[from.ring].order.push_back({from.id(), last});
     from.outbox.pop_front();
 }
 
@@ -342,7 +387,7 @@ void group::finish_store(node_id node) {
     }
     at(node).disk = std::move(written);
     at(node).storing.reset();
-    at(node).mind->stored();
+    at(node).daemon != nullptr ? at(node).daemon->stored() : at(node).mind->stored();
 }
 
 void group::run(std::size_t steps) {

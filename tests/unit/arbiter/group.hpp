@@ -3,6 +3,7 @@
 // who go there together, and what was sent too late delivered in the next. Driven by a seed.
 #pragma once
 
+#include <any>
 #include <array>
 #include <deque>
 #include <functional>
@@ -29,20 +30,22 @@ public:
     virtual void set_timer(node_id at, instant when) = 0;
     virtual instant now() const = 0;
     virtual void committed(node_id /*at*/, const resource_record& /*record*/) {}
-    // For surroundings with several resources.
-    virtual void command_for(node_id at, const std::string& /*resource*/, engine_command what) {
-        command(at, what);
-    }
-    virtual void committed_for(node_id at, const std::string& /*resource*/,
-                               const resource_record& record) {
-        committed(at, record);
-    }
-    // The arbiter is about to be told so; or has been.
-    virtual void configured(node_id /*at*/, const node_set& /*members*/) {}
-    virtual void delivered(node_id /*at*/, node_id /*from*/, const message& /*what*/) {}
 };
 
-// A daemon, its node and its disk.
+// A daemon that has an arbiter of its own. It sends and stores through its member.
+class whole_daemon {
+public:
+    virtual ~whole_daemon() = default;
+    virtual void start(std::uint64_t seed) = 0;
+    virtual void stop() = 0;
+    virtual const ledger* book() const = 0; // null while it does not run
+    virtual void configured(const node_set& members) = 0;
+    virtual void delivered(node_id from, const message& what) = 0;
+    virtual void delivered(node_id from, const std::any& other) = 0;
+    virtual void stored() = 0;
+};
+
+// A daemon, its node and its disk. Without a whole daemon it runs the arbiter alone.
 class member final : public arbiter_ports {
 public:
     member(group& in, node_id id) : in_(in), id_(id) {}
@@ -63,14 +66,20 @@ public:
     void stop(bool last_store_arrives);
 
     node_id id() const { return id_; }
-    bool up() const { return mind != nullptr; }
+    const ledger* running_ledger() const { return daemon != nullptr ? daemon->book() : book; }
+    bool up() const { return running_ledger() != nullptr; }
+    // A message that is not the arbiter's.
+    void broadcast_other(std::any what);
+    // After each event of a whole daemon: checks the records that are committed there.
+    void check_commits();
 
+    whole_daemon* daemon = nullptr;
     std::unique_ptr<arbiter> mind;
     ledger* book = nullptr;           // of it
     surroundings* around = nullptr;   // none: there is nothing
     std::optional<ledger_state> disk; // none: no file
     std::optional<ledger_state> storing;
-    std::deque<message> outbox;
+    std::deque<std::variant<message, std::any>> outbox;
     std::size_t ring = 0;     // of which it has delivered
     std::size_t position = 0; // so many messages
     bool in_ring = false;
@@ -81,6 +90,7 @@ public:
 private:
     group& in_;
     const node_id id_;
+    std::map<std::string, version> checked_; // by check_commits()
 };
 
 class group {
@@ -113,6 +123,8 @@ public:
     }
     void crash(node_id node, bool with_state = true);
     void start(node_id node);
+    // Restarts all members with these daemons, in the order of their ids.
+    void run_daemons(const std::vector<whole_daemon*>& all);
 
     member& at(node_id node) { return *members_.at(node - 1); }
     std::size_t pick(std::size_t count) { return random_() % count; }
@@ -133,7 +145,8 @@ public:
 private:
     struct sent {
         node_id from;
-        const message& what; // in decoded_
+        const message* what; // in decoded_; null: `other` is sent
+        std::any other{};
     };
     struct ring {
         node_set members;

@@ -23,7 +23,7 @@ struct scene {
         record.primary = beta;
         record.in_sync = {alpha, beta};
         cluster.nodes = {{alpha, 1}, {beta, 1}, {3, 1}};
-        reports[beta].trouble = "unit x: failed";
+        reports[beta].trouble = {arbiter::trouble::kind::other, {}, "unit x: failed"};
         known.self = alpha;
         known.has_replica = true;
         known.by = promotion::self;

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/resource/local_resources.hpp"
-#include "unit/arbiter/group.hpp"
+#include "daemon/resource/resource_report.hpp"
+#include "simulation/cluster/core_host.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -14,54 +14,20 @@ namespace {
 using namespace lockstep;
 using arbiter::instant;
 using arbiter::node_id;
-using daemon::departure;
-using engines::command;
+using command = arbiter::engine_command;
 using services::chain_state;
 
 constexpr instant second = 1'000'000'000;
 constexpr const char* name = "data";
 
-struct resource_services final : daemon::service_set {
-    void start(instant not_before) override {
-        address_at = not_before;
-        state = not_before == arbiter::never ? chain_state::waiting : chain_state::starting;
-    }
-    void stop() override { state = chain_state::stopping; }
-    void pause() override { state = chain_state::unknown; }
-    void hold_starts(bool /*is_held*/) override {}
-    void restart(std::size_t /*step*/) override { state = chain_state::starting; }
-    void sync() override { ++syncs; }
-    services::chain_facts facts() const override {
-        services::chain_facts all;
-        all.state = state;
-        all.steps.resize(1);
-        return all;
-    }
-    chain_state state = chain_state::unknown;
-    instant address_at = 0;
-    unsigned syncs = 0;
-};
+namespace effects = daemon::effects;
+namespace events = daemon::events;
+using daemon::verb;
 
-// Node 1 of three; node 2 has the other replica.
-struct node final : daemon::node_ports, arbiter::test::surroundings {
-    explicit node(bool is_automatic = false) : daemons(1, 3) {
-        daemons.settle();
-        arbiter::ledger& book = *daemons.at(1).book;
-        book.found_cluster(7, 1);
-        daemons.settle();
-        book.propose_cluster(arbiter::set_nodes{{{1, 1}, {2, 1}, {3, 1}}});
-        daemons.settle();
-        for (const arbiter::change& each :
-             {arbiter::change(arbiter::create_resource{7}), arbiter::change(arbiter::found_set{1}),
-              arbiter::change(arbiter::join_set{2})}) {
-            book.propose(name, each);
-            daemons.settle();
-        }
-        daemons.at(1).around = this;
-        daemon::node_ports& needs = *this;
-        here = std::make_unique<daemon::local_resources>(*daemons.at(1).mind, needs, 1, "alpha",
-                                                         std::chrono::seconds(1));
-        daemon::resource_terms terms;
+// The daemon of node 1 of three; node 2 has the other replica. The others run only their arbiters.
+struct node final : simulation::core_host {
+    explicit node(bool is_automatic = false, std::unique_ptr<arbiter::test::group> all = founded())
+        : core_host(all->at(1), simulation::cluster_of(1, 3)), daemons(std::move(all)) {
         terms.arbitration = {name, 1, 2, second / 2, 5 * second};
         terms.policy.services.resize(1);
         terms.protects = true;
@@ -69,143 +35,150 @@ struct node final : daemon::node_ports, arbiter::test::surroundings {
             terms.policy.by = daemon::promotion::self;
             terms.arbitration.automatic = true;
         }
-        here->serve(terms);
-        here->configured({1, 2, 3});
-        here->received(2, {true, {}});
-        here->received(3, {true, {}});
+        daemons->run_daemons({this, nullptr, nullptr});
+        hear(2, {true, {}});
+        hear(3, {true, {}});
         engine.running = engine.up_to_date = engine.connected = engine.peer_up_to_date = true;
         say();
     }
+    static std::unique_ptr<arbiter::test::group> founded() {
+        auto all = std::make_unique<arbiter::test::group>(1, 3);
+        all->settle();
+        arbiter::ledger& book = *all->at(1).book;
+        book.found_cluster(7, 1);
+        all->settle();
+        book.propose_cluster(arbiter::set_nodes{{{1, 1}, {2, 1}, {3, 1}}});
+        all->settle();
+        for (const arbiter::change& each :
+             {arbiter::change(arbiter::create_resource{7}), arbiter::change(arbiter::found_set{1}),
+              arbiter::change(arbiter::join_set{2})}) {
+            book.propose(name, each);
+            all->settle();
+        }
+        return all;
+    }
 
-    // node_ports
-    void run(const std::string& /*resource*/, engines::command what,
-             engines::engine_commands::on_end ended) override {
-        orders.emplace_back(what, std::move(ended));
-    }
-    std::unique_ptr<daemon::service_set>
-    make_services(const std::string& /*resource*/,
-                  const std::vector<services::service_step>& steps) override {
-        steps_of_chain = steps;
-        auto made = std::make_unique<resource_services>();
-        chain = made.get();
-        return made;
-    }
-    void wake_resources_at(instant when) override { wakes = std::min(wakes, when); }
     instant now() const override { return clock; }
-    void changed() override {}
-    void refuse(daemon::asker /*who*/, const std::string& why) override { refusal = why; }
-    void note(const std::string& /*line*/) override {}
-    void problem(const std::string& line) override { last_problem = line; }
+    void call_at(instant when, std::function<void()> what) override {
+        timer = {when, std::move(what)};
+    }
+    void started() override { post(events::configured{{terms}}); }
+    using core_host::carry_out;
+    void carry_out(const effects::run_command& order) override { orders.push_back(order); }
+    void carry_out(const effects::log& order) override {
+        last_problem = order.is_error ? order.line : last_problem;
+    }
+    void carry_out(const effects::run_task& order) override {
+        order.what == effects::run_task::kind::sync_services ? syncs.push_back(order.number)
+                                                             : core_host::carry_out(order);
+    }
+    void carry_out(const effects::order_services& order) override {
+        using kind = effects::order_services::kind;
+        if (order.what == kind::replace) {
+            steps_of_chain = order.steps;
+            chain = chain_state::unknown;
+        } else if (order.what == kind::start) {
+            address_at = order.not_before;
+            chain = address_at == arbiter::never ? chain_state::waiting : chain_state::starting;
+        } else if (order.what == kind::stop) {
+            chain = chain_state::stopping;
+        }
+    }
 
-    // surroundings
-    void command(node_id /*at*/, arbiter::engine_command what) override { due.push_back(what); }
-    void answer(node_id /*at*/, std::uint64_t /*request*/, arbiter::fence_answer) override {}
-    void keep_dropped(node_id /*at*/, bool is) override { dropped = is; }
-    void fence(node_id /*at*/, node_id /*which*/) override {}
-    void set_timer(node_id /*at*/, instant /*when*/) override {}
-
-    void say() { here->engine(name, engine); }
+    const daemon::local_resource& data() const { return *resource(name); }
+    arbiter::report::entry report() const { return daemon::report_of(data(), core()->node()); }
+    void say() { post(events::engine_reported{name, engine}); }
+    void hear(node_id from, const arbiter::report& what) {
+        post(events::message_received{from, arbiter::message(what)});
+    }
+    void type(verb what, const char* resource = "") {
+        ask({what, resource, {}}, [this](const daemon::answer& said) { refusal = said.text; });
+        settle();
+    }
     // All that can happen without the engine and the clock.
     void settle() {
-        do {
-            daemons.settle();
-            here->committed(name);
-            for (const auto what : std::exchange(due, {})) {
-                here->obey(name, what);
-            }
-        } while (daemons.has_work());
+        for (daemons->settle(); timer.first <= clock; daemons->settle()) {
+            std::exchange(timer, {arbiter::never, {}}).second();
+        }
     }
     // The engine has done what it was told last, or could not.
-    void ends(engines::command what, bool good = true) {
+    void ends(command what, bool good = true) {
         settle();
         assert_false(orders.empty());
-        const auto [told, ended] = std::move(orders.front());
+        const effects::run_command told = orders.front();
         orders.pop_front();
-        assert_int_equal(told, what);
-        ended({good ? 0 : 1, false, "its reason"});
+        assert_int_equal(told.what, what);
+        post(events::command_ended{told.number, {good ? 0 : 1, false, "its reason"}});
         settle();
     }
     void after(instant time) {
         clock += time;
-        if (std::exchange(wakes, arbiter::never) <= clock) {
-            here->timer();
-        }
         settle();
     }
     void is_promoted() {
-        here->find(name)->promote(1);
+        type(verb::promote, name);
         ends(command::promote);
         engine.primary = true;
         say();
         settle();
-        assert_true(here->find(name)->is_primary());
-        here->forget(1);
+        assert_true(data().is_primary());
     }
-    void services_end(chain_state in) {
-        chain->state = in;
-        if (in == chain_state::running) {
-            here->find(name)->services_run();
-        } else {
-            here->find(name)->services_stopped();
-        }
+    void services_end(chain_state in, services::verb during = {}) {
+        chain = in;
+        post(events::services_reported{name, {in, {}, {{"step", during, "its reason"}}, {}}, true});
         settle();
+    }
+    void services_fail(services::verb during) { services_end(chain_state::failed, during); }
+    void sync_ends(const result<std::string>& how = {}) {
+        post(events::task_ended{syncs.back(), how});
     }
 
-    void services_fail(services::verb during) {
-        chain->state = chain_state::failed;
-        here->find(name)->services_failed({"step", during, "its reason"});
-        settle();
-    }
-    void report_to_itself() {
-        here->received(1, {false, {here->find(name)->report()}});
-        settle();
-    }
-
-    arbiter::test::group daemons;
+    std::unique_ptr<arbiter::test::group> daemons;
+    daemon::resource_terms terms;
     instant clock = 100 * second;
-    instant wakes = arbiter::never;
-    bool dropped = false;
+    std::pair<instant, std::function<void()>> timer{arbiter::never, {}};
     std::string refusal;
     std::string last_problem;
     arbiter::engine_facts engine;
-    resource_services* chain = nullptr;
+    chain_state chain = chain_state::unknown;
+    instant address_at = 0;
     daemon::service_steps steps_of_chain;
-    std::deque<std::pair<engines::command, engines::engine_commands::on_end>> orders;
-    std::vector<arbiter::engine_command> due;
-    std::unique_ptr<daemon::local_resources> here;
+    std::vector<daemon::ticket> syncs;
+    std::deque<effects::run_command> orders;
+    using core_host::has_dropped_link;
 };
 
 void services_run_where_it_is_primary_and_stop_before_it_is_demoted(void**) {
     node at;
     at.is_promoted();
-    assert_int_equal(at.chain->state, chain_state::starting);
+    assert_int_equal(at.chain, chain_state::starting);
     at.services_end(chain_state::running);
-    at.here->find(name)->demote(2);
+    at.type(verb::demote, name);
     at.settle();
-    assert_int_equal(at.chain->state, chain_state::stopping);
+    assert_int_equal(at.chain, chain_state::stopping);
     assert_true(at.orders.empty());
     at.services_end(chain_state::stopped);
     at.ends(command::demote);
     at.engine.primary = false;
     at.say();
-    assert_true(at.here->is_free());
+    assert_true(at.core()->resources().is_free());
 }
 
 void a_demotion_by_hand_holds_while_the_record_is_being_changed(void**) {
     node at(true);
     at.is_promoted();
     at.services_end(chain_state::running);
-    at.here->received(1, at.here->news().value());
-    at.daemons.crash(3);
-    at.daemons.at(2).book->propose(name, arbiter::set_held{false});
-    while (at.daemons.at(1).book->committed_resource(name) != nullptr) {
-        assert_true(at.daemons.has_work());
-        at.daemons.step();
+    at.settle();
+    at.daemons->crash(3);
+    at.daemons->at(2).book->propose(name, arbiter::set_held{false});
+    while (at.book()->committed_resource(name) != nullptr) {
+        assert_true(at.daemons->has_work());
+        at.daemons->step();
     }
     at.engine.primary = false;
     at.say();
     at.settle();
-    const auto& record = *at.daemons.at(1).book->committed_resource(name);
+    const auto& record = *at.book()->committed_resource(name);
     assert_true(record.held);
     assert_false(record.primary.has_value());
     assert_true(at.orders.empty());
@@ -213,7 +186,7 @@ void a_demotion_by_hand_holds_while_the_record_is_being_changed(void**) {
 
 void a_promotion_that_failed_is_tried_again_after_a_while(void**) {
     node at;
-    at.here->find(name)->promote(1);
+    at.type(verb::promote, name);
     at.ends(command::promote, false);
     assert_true(at.orders.empty());
     at.after(second);
@@ -224,12 +197,12 @@ void a_promotion_that_failed_is_tried_again_after_a_while(void**) {
 void a_demotion_that_failed_is_somebody_s_trouble(void**) {
     node at;
     at.is_promoted();
-    at.here->find(name)->demote(2);
+    at.type(verb::demote, name);
     at.services_end(chain_state::stopped);
     at.ends(command::demote, false);
     assert_string_equal(at.refusal.c_str(), "its reason");
-    assert_string_equal(at.here->find(name)->trouble().c_str(), ""); // it may stay primary
-    assert_int_equal(at.chain->state, chain_state::starting);
+    assert_string_equal(at.data().trouble().text().c_str(), ""); // it may stay primary
+    assert_int_equal(at.chain, chain_state::starting);
 }
 
 arbiter::report word_of_the_peer(bool primary) {
@@ -243,33 +216,33 @@ arbiter::report word_of_the_peer(bool primary) {
 void serve_beside_an_able_peer(node& at) {
     at.is_promoted();
     at.services_end(chain_state::running);
-    at.here->received(1, {true, {at.here->find(name)->report()}});
-    at.here->received(2, word_of_the_peer(false));
+    at.settle();
+    at.hear(2, word_of_the_peer(false));
 }
 
 void a_move_whose_stop_fails_is_cancelled_and_can_be_repeated(void**) {
     node at(true);
     serve_beside_an_able_peer(at);
     for (int round = 0; round < 2; ++round) {
-        at.daemons.at(2).book->propose(name, arbiter::move_to{2});
+        at.daemons->at(2).book->propose(name, arbiter::move_to{2});
         at.settle();
-        assert_int_equal(at.chain->state, chain_state::stopping);
+        assert_int_equal(at.chain, chain_state::stopping);
         at.services_fail(services::verb::stop);
-        assert_int_equal(at.chain->state, chain_state::starting);
-        assert_false(at.here->find(name)->record()->moving);
-        assert_true(at.here->find(name)->cancelled_move().ends_with("stopped: its reason"));
+        assert_int_equal(at.chain, chain_state::starting);
+        assert_false(at.data().record()->moving);
+        assert_true(at.data().cancelled_move()->cancellation().ends_with("stopped: its reason"));
         at.services_end(chain_state::running);
         at.after(1000 * second);
-        assert_int_equal(at.chain->state, chain_state::running);
+        assert_int_equal(at.chain, chain_state::running);
     }
     assert_true(at.orders.empty());
-    assert_int_equal(at.chain->syncs, 0);
+    assert_int_equal(at.syncs.size(), 0);
 }
 
 void a_move_goes_on_if_the_engine_is_promoted_again_during_its_demotion(void**) {
     node at(true);
     serve_beside_an_able_peer(at);
-    at.daemons.at(2).book->propose(name, arbiter::move_to{2});
+    at.daemons->at(2).book->propose(name, arbiter::move_to{2});
     at.settle();
     at.services_end(chain_state::stopped);
     at.ends(command::demote); // the engine's state is the same as before
@@ -281,21 +254,20 @@ void a_move_goes_on_if_the_engine_is_promoted_again_during_its_demotion(void**) 
 void a_standby_whose_demotion_is_refused_keeps_the_services(void**) {
     node at(true);
     serve_beside_an_able_peer(at);
-    at.here->leave(departure::standby);
-    at.report_to_itself();
+    at.type(verb::standby);
     at.services_end(chain_state::stopped);
     for (int attempt = 0; attempt < 4; ++attempt) {
         at.ends(command::demote, false);
         assert_true(at.orders.empty());
         at.after(second);
     }
-    assert_int_equal(at.chain->state, chain_state::starting);
-    assert_true(at.here->reasons_to_stay().ends_with("the engine was not demoted: its reason"));
+    assert_int_equal(at.chain, chain_state::starting);
+    assert_true(at.core()->resources().reasons_to_stay().ends_with(
+        "the engine was not demoted: its reason"));
     at.services_end(chain_state::running);
-    at.report_to_itself();
     at.after(1000 * second);
     assert_true(at.orders.empty());
-    at.here->leave(departure::standby);
+    at.type(verb::standby);
     at.services_end(chain_state::stopped);
     at.ends(command::demote);
 }
@@ -304,32 +276,29 @@ void a_failed_service_is_synced_before_it_is_demoted_by_force(void**) {
     node at(true);
     serve_beside_an_able_peer(at);
     at.services_fail(services::verb::look);
-    at.report_to_itself();
     at.after(100 * second); // a slow stop outlasts the pause after the failure
-    at.report_to_itself();
-    assert_int_equal(at.chain->state, chain_state::stopping);
+    assert_int_equal(at.chain, chain_state::stopping);
     at.services_fail(services::verb::stop);
-    assert_int_equal(at.chain->syncs, 1);
+    assert_int_equal(at.syncs.size(), 1);
     assert_true(at.orders.empty());
-    at.here->find(name)->services_synced({});
+    at.sync_ends();
     at.ends(command::demote_with_errors);
-    assert_true(at.here->find(name)->report().trouble.starts_with("demoted by force after a sync"));
+    assert_true(at.report().trouble.forced == arbiter::trouble::force::after_sync);
 }
 
 void failures_in_a_row_do_not_lengthen_the_pause(void**) {
     node at(true);
     serve_beside_an_able_peer(at);
     at.services_fail(services::verb::look);
-    at.report_to_itself();
     at.services_fail(services::verb::stop);
-    at.here->find(name)->services_synced(tl::unexpected(error{"too many open files", {}, {}, 0}));
+    at.sync_ends(tl::unexpected(error{"too many open files", {}, {}, 0}));
     at.ends(command::demote_with_errors, false);
     for (int again = 0; again < 7; ++again) {
         at.services_fail(services::verb::stop);
         assert_true(at.last_problem.ends_with("tried again in 10 s"));
     }
     assert_true(at.orders.empty());
-    assert_int_equal(at.chain->syncs, 1);
+    assert_int_equal(at.syncs.size(), 1);
 }
 
 void a_node_that_leaves_waits_for_its_successor_and_not_for_ever(void**) {
@@ -337,45 +306,42 @@ void a_node_that_leaves_waits_for_its_successor_and_not_for_ever(void**) {
         node at;
         at.is_promoted();
         at.services_end(chain_state::running);
-        at.here->received(2, word_of_the_peer(false));
-        at.daemons.at(2).book->propose(name, arbiter::move_to{2});
+        at.hear(2, word_of_the_peer(false));
+        at.daemons->at(2).book->propose(name, arbiter::move_to{2});
         at.settle();
-        at.here->leave(departure::leaves);
+        at.type(verb::leave);
         at.services_end(chain_state::stopped);
         at.engine.primary = false;
         at.say();
         at.ends(command::demote);
         assert_true(at.orders.empty()); // node 2 is to be primary, and is not yet
-        assert_false(at.here->has_left());
+        assert_false(at.core()->resources().has_left());
         if (comes) {
-            at.here->received(2, word_of_the_peer(true));
+            at.hear(2, word_of_the_peer(true));
         } else {
             at.after(10 * second);
         }
         at.ends(command::check_peer);
         at.ends(command::disconnect);
-        assert_true(at.dropped);
+        assert_true(at.has_dropped_link(name));
         at.engine.connected = at.engine.peer_up_to_date = at.engine.up_to_date = false;
         at.engine.stands_alone = true;
         at.say();
-        assert_true(at.here->has_left());
-        at.here->leave(departure::none);
+        assert_true(at.core()->resources().has_left());
+        at.type(verb::online);
         at.ends(command::connect);
     }
 }
 
 void shut_down(node& at) {
-    at.here->begin_shutdown();
-    at.here->leave(departure::leaves);
-    at.report_to_itself();
+    at.type(verb::begin_shutdown);
+    at.type(verb::leave);
 }
 
 void lose_majority(node& at) {
-    at.daemons.crash(2);
-    at.daemons.crash(3);
+    at.daemons->crash(2);
+    at.daemons->crash(3);
     at.settle();
-    at.here->configured({1});
-    at.here->majority_may_differ();
     at.after(10 * second);
 }
 
@@ -383,9 +349,9 @@ void the_last_node_stops_its_services_and_is_demoted(void**) {
     node at(true);
     serve_beside_an_able_peer(at);
     lose_majority(at);
-    assert_true(at.here->find(name)->wants_services());
+    assert_true(at.data().wants_services());
     shut_down(at);
-    assert_int_equal(at.chain->state, chain_state::stopping);
+    assert_int_equal(at.chain, chain_state::stopping);
     at.services_end(chain_state::stopped);
     at.ends(command::demote);
 }
@@ -404,15 +370,13 @@ void a_shutdown_without_a_majority_fails_frozen_writes(void**) {
 
 void a_node_that_shuts_down_takes_nothing_over_but_keeps_what_runs(void**) {
     node standby(true);
-    standby.here->begin_shutdown();
-    standby.report_to_itself();
-    assert_false(standby.here->find(name)->report().able);
+    standby.type(verb::begin_shutdown);
+    assert_false(standby.report().able);
     assert_true(standby.orders.empty());
     node primary(true);
     serve_beside_an_able_peer(primary);
-    primary.here->begin_shutdown();
-    primary.report_to_itself();
-    assert_true(primary.here->find(name)->wants_services());
+    primary.type(verb::begin_shutdown);
+    assert_true(primary.data().wants_services());
 }
 
 void a_failed_stop_during_a_shutdown_ends_in_a_demotion_without_fencing(void**) {
@@ -420,15 +384,15 @@ void a_failed_stop_during_a_shutdown_ends_in_a_demotion_without_fencing(void**) 
     serve_beside_an_able_peer(at);
     shut_down(at);
     at.services_fail(services::verb::stop);
-    assert_int_equal(at.chain->state, chain_state::failed);
-    assert_string_equal(at.here->reasons_to_stay().c_str(), "");
-    at.here->find(name)->services_synced({});
+    assert_int_equal(at.chain, chain_state::failed);
+    assert_string_equal(at.core()->resources().reasons_to_stay().c_str(), "");
+    at.sync_ends();
     at.engine.primary = false;
     at.say();
     at.ends(command::demote_with_errors);
-    assert_true(at.here->is_free());
+    assert_true(at.core()->resources().is_free());
     at.services_fail(services::verb::stop);
-    assert_int_equal(at.here->find(name)->escalated(), daemon::escalation::none);
+    assert_int_equal(at.data().escalated(), daemon::escalation::none);
 }
 
 void a_shutdown_does_not_wait_for_a_stop_that_it_may_not_force(void**) {
@@ -437,18 +401,18 @@ void a_shutdown_does_not_wait_for_a_stop_that_it_may_not_force(void**) {
     at.services_end(chain_state::running);
     shut_down(at);
     at.services_fail(services::verb::stop);
-    assert_int_equal(at.chain->state, chain_state::failed);
-    assert_string_equal(at.here->reasons_to_stay().c_str(),
+    assert_int_equal(at.chain, chain_state::failed);
+    assert_string_equal(at.core()->resources().reasons_to_stay().c_str(),
                         "resource data: step could not be stopped: its reason");
 }
 
 void a_replica_that_is_given_up_leaves_the_reports(void**) {
     node at(true);
-    at.here->received(1, at.here->news().value());
-    assert_true(at.here->node().reports.of(name).contains(1));
-    at.here->serve_only({});
-    at.here->received(1, at.here->news().value());
-    assert_false(at.here->node().reports.of(name).contains(1));
+    at.settle();
+    assert_true(at.core()->node().reports.of(name).contains(1));
+    at.post(events::configured{});
+    at.settle();
+    assert_false(at.core()->node().reports.of(name).contains(1));
 }
 
 void a_reload_ends_the_pause_and_starts_the_corrected_steps(void**) {
@@ -459,12 +423,12 @@ void a_reload_ends_the_pause_and_starts_the_corrected_steps(void**) {
         at.services_fail(services::verb::start);
     }
     assert_true(at.last_problem.ends_with("tried again in 160 s"));
-    daemon::resource_terms terms = at.here->find(name)->terms();
+    daemon::resource_terms terms = at.data().terms();
     terms.policy.services[0].name = "corrected";
-    at.here->serve(terms);
-    assert_true(at.here->find(name)->report().able);
+    at.post(events::configured{{terms}});
+    assert_true(at.report().able);
     at.services_end(chain_state::stopped);
-    assert_int_equal(at.chain->state, chain_state::starting);
+    assert_int_equal(at.chain, chain_state::starting);
     assert_string_equal(at.steps_of_chain.at(0).name.c_str(), "corrected");
     at.services_fail(services::verb::start);
     assert_true(at.last_problem.ends_with("tried again in 10 s"));
@@ -473,12 +437,12 @@ void a_reload_ends_the_pause_and_starts_the_corrected_steps(void**) {
 void a_failing_stop_is_repeated_at_once_with_a_new_limit(void**) {
     node at;
     at.services_fail(services::verb::stop);
-    daemon::resource_terms terms = at.here->find(name)->terms();
+    daemon::resource_terms terms = at.data().terms();
     const auto started = terms.policy.services[0].what;
     terms.policy.services[0].stop_limit = std::chrono::seconds(120);
     terms.policy.services[0].what = services::unit_step{"another.service"};
-    at.here->serve(terms);
-    assert_int_equal(at.chain->state, chain_state::stopping);
+    at.post(events::configured{{terms}});
+    assert_int_equal(at.chain, chain_state::stopping);
     assert_int_equal(at.steps_of_chain.at(0).stop_limit.count(), 120);
     assert_true(at.steps_of_chain.at(0).what == started);
 }
@@ -487,24 +451,32 @@ void the_address_waits_for_the_report_of_a_node_that_has_rejoined(void**) {
     node at;
     at.engine.separated = at.clock;
     at.is_promoted();
-    assert_true(at.chain->address_at > at.clock);
+    assert_true(at.address_at > at.clock);
     arbiter::report::entry stopped;
     stopped.resource = name;
     stopped.services = arbiter::report::service_state::stopped;
-    at.here->received(2, {true, {stopped}});
-    assert_int_equal(at.chain->address_at, 0);
+    at.hear(2, {true, {stopped}});
+    assert_int_equal(at.address_at, 0);
+}
+
+// Node 2 is Primary, and has lost the link.
+void ask_to_outdate(node& at) {
+    at.daemons->at(2).book->propose(name, arbiter::claim{false, false});
+    at.settle();
+    at.post(events::message_received{
+        2, arbiter::message(arbiter::outdate_request{name, at.data().record()->at})});
 }
 
 void an_engine_that_still_sees_its_peer_pings_it_before_it_outdates(void**) {
     node at;
-    at.here->obey(name, arbiter::engine_command::outdate);
+    ask_to_outdate(at);
     at.ends(command::check_peer, false);
     at.ends(command::outdate);
 }
 
 void a_hung_engine_is_not_outdated_after_the_primary_has_given_up(void**) {
     node at;
-    at.here->obey(name, arbiter::engine_command::outdate);
+    ask_to_outdate(at);
     at.after(2 * second);
     at.ends(command::check_peer, false);
     assert_true(at.orders.empty());

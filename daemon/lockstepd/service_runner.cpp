@@ -1,0 +1,91 @@
+#include "daemon/lockstepd/service_runner.hpp"
+
+#include <algorithm>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "daemon/base/log/log.hpp"
+
+namespace lockstep::daemon {
+
+using services::chain_state;
+
+// The chain has another clock than the core.
+static services::service_chain::instant on_steady_clock(arbiter::instant when) {
+    return std::chrono::steady_clock::now() +
+           (when == arbiter::never ? std::chrono::nanoseconds(std::chrono::hours(24))
+                                   : std::chrono::nanoseconds(when - std::min(when, boot_time())));
+}
+
+void service_runner::carry_out(const effects::order_services& order) {
+    using kind = effects::order_services::kind;
+    if (order.what == kind::forget) {
+        all_.erase(order.resource);
+        return;
+    }
+    if (order.what == kind::replace) {
+        replace(order.resource, order.steps);
+    }
+    services::service_chain& chain = *all_.at(order.resource).chain;
+    if (order.what == kind::start) {
+        chain.start(on_steady_clock(order.not_before));
+    } else if (order.what == kind::stop) {
+        chain.stop();
+    } else if (order.what == kind::pause) {
+        chain.pause();
+    } else if (order.what == kind::restart) {
+        chain.restart(order.step);
+    } else if (order.what != kind::replace) {
+        chain.hold_starts(order.what == kind::hold_starts);
+    }
+    report_later(order.resource);
+}
+
+void service_runner::replace(const std::string& resource, const service_steps& steps) {
+    services::service_chain::hooks calls;
+    calls.running = [this, resource] { report_later(resource, chain_state::running); };
+    calls.stopped = [this, resource] { report_later(resource, chain_state::stopped); };
+    calls.failed = [this, resource](const auto& /*how*/) {
+        report_later(resource, chain_state::failed);
+    };
+    calls.moved = [this, resource] { report_later(resource); };
+    calls.said = [resource](const std::string& line) {
+        log_notice(fmt::format("resource {}: {}", resource, line));
+    };
+    all_[resource] = {std::make_unique<services::service_chain>(env_.loop, steps, std::move(calls)),
+                      std::make_unique<services::device_sync>(env_.loop, resource, steps)};
+}
+
+// The core may answer by replacing the chain, which must have returned by then. The facts are read
+// last, so that they never predate an order.
+void service_runner::report_later(const std::string& resource, std::optional<chain_state> end) {
+    env_.deferred.add([this, resource, end] {
+        if (const auto found = all_.find(resource); found != all_.end()) {
+            const services::chain_facts now = found->second.chain->facts();
+            env_.post(events::services_reported{resource, now, now.state == end});
+        }
+    });
+}
+
+void service_runner::report_all() {
+    std::vector<std::string> names;
+    for (const auto& [name, resource] : env_.core.resources().all()) {
+        if (!resource->control().in_effect().empty()) {
+            names.push_back(name);
+        }
+    }
+    for (const std::string& each : names) {
+        if (const auto found = all_.find(each); found != all_.end()) {
+            env_.post(events::services_reported{each, found->second.chain->facts()});
+        }
+    }
+}
+
+void service_runner::sync(const std::string& resource,
+                          const std::function<void(const result<>&)>& ended) {
+    all_.at(resource).sync->run(
+        [this, ended](const result<>& how) { env_.deferred.add([ended, how] { ended(how); }); });
+}
+
+} // namespace lockstep::daemon
