@@ -2,13 +2,13 @@
 
 from pathlib import Path
 
-from harness.machine.service_story import RECIPES, TOKEN_S, Site, room_and_package, story
+from harness.machine.service_story import RECIPES, TOKEN_S, MachineSite, room_and_package, story
 
 
 def outages_of(recipe: str, bench) -> None:
     room, package = room_and_package(Path(bench.stage).parent, Path.home() / ".cache/lockstep/machine-images")
     with room:
-        site = Site(room, package, recipe, is_pacemakers=False)
+        site = MachineSite(room, package, recipe, is_pacemakers=False)
         for step in story(is_pacemakers=False):
             step(site)
     for (client, event), seconds in site.outages.items():

@@ -15,7 +15,8 @@ add_test(NAME machine_host
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/host_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
 set_tests_properties(machine_host PROPERTIES LABELS machine TIMEOUT 2400 COST 300 RESOURCE_LOCK machines)
-foreach(story IN ITEMS nfs iscsi samba mariadb postgresql nfs_pacemaker postgresql_pacemaker)
+# These servers or their clients are part of the kernel. The other recipes are in tests/cluster/services.
+foreach(story IN ITEMS nfs iscsi samba nfs_pacemaker)
   string(REPLACE "_" ";" words ${story})
   add_test(NAME services_${story}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/service_scenarios.py ${CMAKE_BINARY_DIR}

@@ -6,7 +6,7 @@
 import sys
 from pathlib import Path
 
-from harness.machine.service_story import Site, room_and_package, story
+from harness.machine.service_story import MachineSite, room_and_package, story
 from harness.runner import main, run_scenarios
 
 
@@ -14,7 +14,7 @@ def run_all() -> int:
     is_pacemakers = sys.argv[4:] == ["pacemaker"]
     room, package = room_and_package(*map(Path, sys.argv[1:3]))
     with room:
-        site = Site(room, package, sys.argv[3], is_pacemakers)
+        site = MachineSite(room, package, sys.argv[3], is_pacemakers)
         return 1 if run_scenarios(story(is_pacemakers), site, is_story=True) else 0
 
 

@@ -1,7 +1,10 @@
 """From three fresh machines to the service of a recipe, and what a real client then sees. alpha and beta have
 the disks; gamma votes, and runs the client. One story. An emulated processor cannot monitor more than one service.
+
+MachineSite runs it in virtual machines, and tests/cluster/services/client_scenarios.py in booted namespaces.
 """
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -10,7 +13,7 @@ from harness.checks import expect, same, until
 from harness.machine.images import download
 from harness.machine.machine_pair import UNIT_FILES, guest_suite, install, room_for
 from harness.machine.machines import Machine, Room
-from harness.machine.service_clients import CLIENTS
+from harness.machine.service_clients import CLIENTS, Client
 from harness.package import debian, make_package
 
 PACKAGES = """corosync resource-agents pacemaker crmsh nfs-kernel-server samba smbclient mariadb-server postgresql tgt
@@ -23,8 +26,6 @@ ADDRESS = "10.76.0.100"
 IDLE = [*UNITS.split(), "samba-ad-dc", "corosync", "pacemaker", "open-iscsi", "iscsid"]
 # An emulated machine on a busy one may be silent for seconds.
 TOKEN_S = 15
-SETUP = (f"lockstep setup --yes --secure yes --token {TOKEN_S}000 --first alpha --first-disk /dev/vg/r0 "
-         "--second beta --second-disk /dev/vg/r0 --third gamma")
 PATIENCE = "common { net { ping-timeout 100; socket-check-timeout 10; } disk { c-min-rate 0; } }"
 # After each message the token makes 30 idle rounds, which takes a quarter of an emulated processor.
 FEWER_TOKENS = ("sed -i 's/^totem {/&\\n    seqno_unchanged_const: 2/' /etc/corosync/corosync.conf; "
@@ -36,35 +37,52 @@ exit 0
 """
 
 
-class Site:
+def disks_of(recipe: str, is_pacemakers: bool) -> dict[str, int]:
+    """MiB by resource."""
+    size = 256 if recipe in ("mariadb", "postgresql") else 32
+    return {"r1": size, "r0": 8} if is_pacemakers else {"r0": size}
+
+
+class Site(ABC):
     """Under Pacemaker `add` creates a second resource; otherwise it takes the one of `setup`."""
 
-    def __init__(self, room: Room, package: Path, recipe: str, is_pacemakers: bool) -> None:
-        self.alpha, self.beta, self.gamma = self.all = [room.boot(name, ["512M"]) for name in ("alpha", "beta", "gamma")]
+    disk_directory: str
+    token_ms: int
+
+    def __init__(self, machines: list[Machine], recipe: str, is_pacemakers: bool, clients: list[Client]) -> None:
+        self.alpha, self.beta, self.gamma = self.all = machines
         self.servers = self.all[:2]
-        self.recipe, self.is_pacemakers = recipe, is_pacemakers
+        self.recipe, self.is_pacemakers, self.clients = recipe, is_pacemakers, clients
         self.resource = "r1" if is_pacemakers else "r0"
-        self.clients = CLIENTS[recipe]
         self.outages: dict[tuple[str, str], float] = {}  # seconds, by client and event
-        self.on(self.all, lambda each: self.prepare(each, package))
+        self.on(self.all, self.prepare)
+
+    @abstractmethod
+    def install(self, machine: Machine) -> None:
+        """Provides Lockstep and the disks."""
+
+    @abstractmethod
+    def download(self, packages: list[str]) -> list[Path]:
+        """From the Debian release of the machines."""
+
+    @abstractmethod
+    def check_client_kernel(self) -> None:
+        """Fails if gamma's kernel has lost locks or seen I/O errors."""
 
     def on(self, machines: list[Machine], work: Callable[[Machine], object]) -> list:
         with ThreadPoolExecutor(len(machines)) as beside:
             return list(beside.map(work, machines))
 
-    def prepare(self, machine: Machine, package: Path) -> None:
+    def prepare(self, machine: Machine) -> None:
         """As Debian leaves it: corosync runs with its sample file, and so does the server."""
         machine.run(f"{UNIT_FILES} enable -q --now corosync {'' if machine is self.gamma else RECIPES[self.recipe][0]}", 600)
-        install(machine, package, machine.disks[0].path)
+        self.install(machine)
         machine.run("printf '10.76.0.1%s\\n' '1 alpha' '2 beta' '3 gamma' >>/etc/hosts; useradd client\n"
                     f"sed -i '/^common/,$d' /etc/drbd.d/global_common.conf; echo '{PATIENCE}' >>/etc/drbd.d/global_common.conf")
-        if machine is not self.gamma:
-            machine.run(f"lvcreate -qy -L {'256M' if self.recipe in ('mariadb', 'postgresql') else '32M'} -n {self.resource} vg" +
-                        ("; lvcreate -qy -L 8M -n r0 vg" if self.is_pacemakers else ""), 300)
 
     def add(self) -> str:
         return self.alpha.run(f"lockstep add {self.resource} --recipe {self.recipe} --address {ADDRESS}/24 --directory /srv/data "
-                              f"--yes {'--disk /dev/vg/r1' if self.is_pacemakers else ''}", 1200)
+                              f"--yes {f'--disk {self.disk_directory}/r1' if self.is_pacemakers else ''}", 1200)
 
     def server(self, *among: Machine) -> Machine:
         """Waits until the service runs on one of these."""
@@ -91,21 +109,45 @@ class Site:
         for each in self.clients:
             self.outages[each.name, event] = each.check(server, self.gamma, since)
             print(f"# outage of {each.name}, {event}: {self.outages[each.name, event]:.0f} s", flush=True)
+        self.check_client_kernel()
+
+
+class MachineSite(Site):
+    disk_directory = "/dev/vg"
+    token_ms = 1000 * TOKEN_S
+
+    def __init__(self, room: Room, package: Path, recipe: str, is_pacemakers: bool) -> None:
+        self.room, self.package = room, package
+        super().__init__([room.boot(name, ["512M"]) for name in ("alpha", "beta", "gamma")], recipe, is_pacemakers,
+                         CLIENTS[recipe])
+
+    def install(self, machine: Machine) -> None:
+        install(machine, self.package, machine.disks[0].path)
+        if machine is not self.gamma:
+            for name, size in disks_of(self.recipe, self.is_pacemakers).items():
+                machine.run(f"lvcreate -qy -L {size}M -n {name} vg", 300)
+
+    def download(self, packages: list[str]) -> list[Path]:
+        return download(self.room.suite, packages, self.room.folder / "upgrade")
+
+    def check_client_kernel(self) -> None:
         same(self.gamma.run("dmesg | grep -E 'lost [0-9]+ locks|I/O error|failed to reclaim' || true"), "")
 
 
 def setup_makes_a_cluster_although_a_step_fails(site: Site) -> None:
     alpha = site.alpha
+    setup = (f"lockstep setup --yes --secure yes --token {site.token_ms} --first alpha --first-disk {site.disk_directory}/r0 "
+             f"--second beta --second-disk {site.disk_directory}/r0 --third gamma")
     alpha.run("printf '#!/bin/sh\\nexit 1\\n' >/usr/local/sbin/drbdadm; chmod +x /usr/local/sbin/drbdadm\n"
-              f"! PATH=/usr/local/sbin:$PATH {SETUP}; rm /usr/local/sbin/drbdadm", 600)
-    alpha.run(f"systemd-run -q -u setup -p RemainAfterExit=yes -p StandardOutput=file:/run/setup.log {SETUP}")
+              f"! PATH=/usr/local/sbin:$PATH {setup}; rm /usr/local/sbin/drbdadm", 600)
+    alpha.run(f"systemd-run -q -u setup -p RemainAfterExit=yes -p StandardOutput=file:/run/setup.log {setup}")
     for machine in site.beta, site.gamma:
         keys = alpha.run(f"tar -cC / etc/corosync/authkey etc/lockstep-ca/{machine.name} 2>/dev/null | base64 -w0 || true")
         machine.run(f"echo {keys} | base64 -d | tar -xC /; test ! -d /etc/lockstep-ca || "
                     f"cp -a /etc/lockstep-ca/{machine.name} /etc/tlshd.d")
-    site.on([site.beta, site.gamma], lambda each: each.run(SETUP, 900))
+    site.on([site.beta, site.gamma], lambda each: each.run(setup, 900))
     until(lambda: "Both nodes are UpToDate" in alpha.run("cat /run/setup.log"), "setup ends on alpha", 300)
-    same(alpha.run("corosync-cmapctl -g totem.token"), f"totem.token (u32) = {TOKEN_S}000\n")
+    same(alpha.run("corosync-cmapctl -g totem.token"), f"totem.token (u32) = {site.token_ms}\n")
     site.on(site.all, lambda each: each.run(FEWER_TOKENS))
 
 
@@ -159,7 +201,8 @@ def a_power_loss_of_the_primary(site: Site) -> None:
 def an_outage_of_all_nodes(site: Site) -> None:
     """gamma keeps its client, so only its cluster programs die."""
     def outage() -> None:
-        site.gamma.run("systemctl --no-block stop lockstepd corosync; pkill -KILL -x 'corosync|lockstepd' || true")
+        site.gamma.run("systemctl --no-block stop lockstepd corosync\n"
+                       "systemctl kill --kill-whom=main --signal=KILL corosync lockstepd || true")
         for machine in site.servers:
             machine.crash()
         for machine in site.servers:
@@ -171,8 +214,7 @@ def an_outage_of_all_nodes(site: Site) -> None:
 def an_upgrade_of_the_packages_breaks_neither_the_links_nor_the_next_move(site: Site) -> None:
     primary = site.server(*site.servers)
     secondary, = set(site.servers) - {primary}
-    room = primary.room
-    for number, each in enumerate(download(room.suite, RECIPES[site.recipe][1].split(), room.folder / "upgrade")):
+    for number, each in enumerate(site.download(RECIPES[site.recipe][1].split())):
         for machine in site.servers:
             machine.put(each, f"/root/upgrade-{number}.deb")
     primary.run("lockstep maintenance r0")
