@@ -24,7 +24,7 @@ from harness.checks import Failed, until
 from harness.commands import run
 from harness.kept import kept
 from harness.machine.channel import Channel, Silent
-from harness.machine.images import GUEST, KERNEL_OPTIONS, unpack_kernel
+from harness.machine.images import GUEST, KERNEL_OPTIONS, accelerator, unpack_kernel
 from harness.nodes import NETWORK
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -170,7 +170,7 @@ class Guest:
         run("ip", "-n", hub, "link", "set", self.tap, "up")
         self.channel.close()
         command = [
-            "ip", "netns", "exec", hub, "qemu-system-x86_64", "-accel", "tcg,thread=single",
+            "ip", "netns", "exec", hub, "qemu-system-x86_64", *accelerator(),
             "-cpu", "qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt", "-smp", "1", "-m", "512",
             "-nodefaults", "-no-reboot", "-display", "none",
             "-kernel", self.lab.kernel, "-initrd", self.lab.initrd, "-append",

@@ -6,6 +6,7 @@ a root file system, and the disk of a machine that had booted, with its memory: 
 from there.
 """
 
+import functools
 import hashlib
 import shutil
 import subprocess
@@ -41,6 +42,21 @@ def call(*command: str | Path, **options) -> str:
     return done.stdout
 
 
+@functools.cache
+def has_kvm() -> bool:
+    """/dev/kvm may exist on a host that cannot run a guest, so the processor and QEMU are asked."""
+    if not {"vmx", "svm"} & set(Path("/proc/cpuinfo").read_text(encoding="utf-8").split()):
+        return False
+    probe = ["qemu-system-x86_64", "-accel", "kvm", "-cpu", PROCESSOR, "-nodefaults", "-display", "none", "-S",
+             "-monitor", "stdio"]
+    return subprocess.run(probe, input=b"quit\n", capture_output=True, check=False).returncode == 0
+
+
+def accelerator() -> list[str]:
+    """QEMU's options for KVM where it works, and else for emulation."""
+    return ["-accel", "kvm" if has_kvm() else "tcg,thread=single,tb-size=256"]
+
+
 def mirror() -> str:
     """Where this machine's packages come from."""
     found = call("apt-get", "indextargets", "--format", "$(REPO_URI)", "Created-By: Packages")
@@ -61,9 +77,11 @@ def download(suite: str, packages: Sequence[str], to: Path) -> list[Path]:
 
 
 def name_of(suite: str, needs: list[str], idle: Sequence[str], memory_mib: int) -> str:
-    """Says what is in it. Another emulator could not read the memory."""
+    """Says what is in it. Another emulator or accelerator could not read the memory."""
     recipe = repr([PACKAGES, [*needs, *idle], memory_mib, PROCESSOR, KERNEL_OPTIONS,
                    call("qemu-system-x86_64", "--version")]).encode()
+    if has_kvm():
+        recipe += b"kvm"
     for part in sorted(GUEST.iterdir()):
         recipe += part.read_bytes()
     return f"{suite}-{hashlib.sha256(recipe).hexdigest()[:12]}"

@@ -1,5 +1,5 @@
 """Whole Debian machines as QEMU guests, side by side on a network of their own: systemd, udev and LVM
-as administrators have them. No KVM is needed.
+as administrators have them. They use KVM where it works, and else emulation.
 
     with Room(directory, "trixie", ["libfmt10"]) as room:        # a Debian 13, and what it has more
         alpha = room.boot("alpha", disks=["256M", "1G:4096", "1G:512:nvme"])
@@ -24,7 +24,7 @@ from pathlib import Path
 from harness.checks import SLOWNESS, Failed, until
 from harness.machine.channel import Channel, Silent, connect
 from harness.machine.disks import Disk
-from harness.machine.images import KERNEL_OPTIONS, MEMORY_MIB, PROCESSOR, call, image
+from harness.machine.images import KERNEL_OPTIONS, MEMORY_MIB, PROCESSOR, accelerator, call, image
 
 NETWORK = "10.76.0"
 BOOTED = "booted"  # the name of the state from which new machines wake up
@@ -128,7 +128,7 @@ class Machine:
         command = [
             *TIED, *self.room.inside(), "qemu-system-x86_64", "-nodefaults", "-display", "none",
             "-no-reboot", "-qmp", "unix:monitor.sock,server=on,wait=off", "-serial",
-            "file:console.log", "-accel", "tcg,thread=single,tb-size=256",
+            "file:console.log", *accelerator(),
             "-cpu", PROCESSOR, "-m", str(self.room.memory_mib),
             "-kernel", str(image_folder / "vmlinux"), "-initrd", str(image_folder / "initramfs"),
             "-append", f"{KERNEL_OPTIONS} module_blacklist=ata_piix,ata_generic",
