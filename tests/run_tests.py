@@ -6,6 +6,8 @@ compatibility.py. Property tests get the seed 1, unless LOCKSTEP_SEED names anot
 build/tests/GROUP/results.tsv has a line for each result: test, outcome, commit, when it was recorded, and seconds.
 A test that fails is run once more, alone. If it passes then it is called unstable, and still counts as failed.
 
+The tests see an empty /var/lib/drbd, which ends with the run.
+
 Time limits were chosen on one machine. This program first measures how many times slower the present one is,
 given its load and the number of parallel tests. Tests find that factor in LOCKSTEP_SLOWNESS, and
 `run_tests.py --slowness` prints it.
@@ -135,11 +137,20 @@ def commits_of_passes(directory: Path) -> list[str]:
     return sorted({commit for _, outcome, commit, *_ in lines if outcome == "passed"})
 
 
+def with_own_state_directory(*command: str | Path) -> list[str | Path]:
+    """The programs under test write to /var/lib/drbd. Only root may write there, or mount over it."""
+    if os.geteuid() != 0:
+        return list(command)
+    return ["unshare", "--mount", "--propagation", "slave", "sh", "-c",
+            'mount --mkdir -t tmpfs -o mode=755 tmpfs /var/lib/drbd && exec "$@"', "sh", *command]
+
+
 def run_ctest(tests: list[Test], directory: Path, jobs: int, verbosity: str) -> None:
     (directory / "CTestTestfile.cmake").write_text("".join(each.for_ctest(slowness(jobs)) for each in tests),
                                                    encoding="utf-8")
     seed = os.environ.get("LOCKSTEP_SEED", "1")
-    subprocess.run(["ctest", "--test-dir", directory, verbosity, "--parallel", str(jobs)], check=False,
+    subprocess.run(with_own_state_directory("ctest", "--test-dir", directory, verbosity, "--parallel", str(jobs)),
+                   check=False,
                    env={**os.environ, "LOCKSTEP_SLOWNESS": str(slowness(jobs)), "LOCKSTEP_SEED": seed,
                         "RC_PARAMS": f"seed={seed}", "PYTHONPATH": str(ROOT / "tests")})
 

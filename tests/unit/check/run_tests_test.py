@@ -104,6 +104,16 @@ def an_interrupted_run_is_resumed(clone):
     clone.counts(1, 0, "--resume", LATER="yes")
 
 
+def tests_leave_nothing_in_the_state_directory(clone):
+    left = Path("/var/lib/drbd", clone.path.name)
+    clone.add("writes", f"mkdir -p {left.parent} && touch {left}")
+    try:
+        clone.counts(1, 0)
+        assert not left.exists(), left
+    finally:
+        left.unlink(missing_ok=True)
+
+
 def the_seed_is_fixed_unless_one_is_given(clone):
     clone.add("rolls", 'test "$LOCKSTEP_SEED $RC_PARAMS" = "$WANTED seed=$WANTED"')
     clone.counts(1, 0, WANTED="1")
@@ -151,6 +161,7 @@ TESTS = [
     a_test_that_passes_only_at_its_second_run_is_unstable_and_fails_the_check,
     each_result_has_its_commit_and_its_time,
     an_interrupted_run_is_resumed,
+    tests_leave_nothing_in_the_state_directory,
     the_seed_is_fixed_unless_one_is_given,
     a_change_selects_the_tests_of_its_module,
     new_tests_are_linted_and_released_ones_are_not,
