@@ -3,15 +3,19 @@
 # compiler and its libraries. Unoptimised: `./check machines` has the build that takes three times as long.
 #   tests/other_debian.sh                     in Debian 13
 #   tests/other_debian.sh --resume            only the tests that have not passed there yet
+#   tests/other_debian.sh --build             only the build
 #   tests/other_debian.sh SUITE COMMAND...    this command there, at the top of the tree
 # As root. The system is made once, below ~/.cache/lockstep, and its build is build/SUITE.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/.."
 . tests/support/prepare.sh
 
-resume=()
+resume=() is_build_only=false
 if [ "${1:-}" = --resume ]; then
     resume=(--resume)
+    shift
+elif [ "${1:-}" = --build ]; then
+    is_build_only=true
     shift
 fi
 suite=${1:-trixie}
@@ -95,4 +99,4 @@ if [ $# -gt 0 ]; then
     exit
 fi
 build
-run_tests
+"$is_build_only" || run_tests

@@ -1,6 +1,6 @@
 # How ./check runs its steps and counts their tests. Sourced from the top of the tree.
 
-passed=0 failed=0 failed_steps=() notes='' resume=()
+passed=0 failed=0 failed_steps=() notes='' resume=() early_job=''
 commit=$(python3 -B tests/changes.py commit)
 step_log=$(mktemp)
 trap 'rm -f "$step_log" "$step_log.early"' EXIT
@@ -25,16 +25,25 @@ step() {
 
 # start_early COMMAND...: runs the command on processor time that the next steps leave idle.
 # `step NAME finish_early` waits for it, and takes its output and its result.
+# The command has a session of its own, because autogroup scheduling compares nice values only within a session.
+# No signal of the terminal reaches it there, so it ends its session when this shell ends.
+# It knows the functions of this shell, and the exported variables.
 start_early() {
-    {
-        renice -n 19 -p "$BASHPID" >/dev/null
-        "$@"
-    } >"$step_log.early" 2>&1 &
+    setsid setpriv --pdeathsig TERM nice -n 19 bash -c "$(declare -f); run_early \"\$@\"" early "$@" \
+        >"$step_log.early" 2>&1 3>/dev/null &
     early_job=$!
+}
+run_early() {
+    set -uo pipefail
+    trap 'trap "" TERM; pkill --session $$; exit 143' TERM
+    [ ! -e /proc/self/autogroup ] || echo 19 >/proc/self/autogroup
+    "$@" &
+    wait $!
 }
 finish_early() {
     local code=0
     wait "$early_job" || code=$?
+    early_job=''
     cat "$step_log.early"
     return "$code"
 }

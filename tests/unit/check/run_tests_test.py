@@ -12,6 +12,8 @@ import tempfile
 from datetime import datetime
 from pathlib import Path
 
+from harness.checks import until
+from harness.commands import has_ended
 from harness.tap import Tap, problem_of
 
 
@@ -148,6 +150,22 @@ def an_unknown_part_is_refused(clone):
     assert "no part 'guest'; choose from: base" in clone.shell("./check full guest", 2)
 
 
+def an_early_job_has_the_lowest_priority_and_its_failure_counts(clone):
+    said = clone.shell(". tests/support/prepare.sh; . tests/support/steps.sh; "
+                       "job() { echo nice $(nice); grep -s nice /proc/self/autogroup; return 1; }; "
+                       "start_early job; step name finish_early; summary", 1)
+    assert "FAILED: [name]" in said and said.count("nice 19") == 1 + os.path.exists("/proc/self/autogroup"), said
+
+
+def an_early_job_ends_with_the_check(clone):
+    """ninja gives each compiler a process group, as `set -m` does."""
+    for signal in ("INT", "TERM", "KILL"):
+        clone.shell("mkfifo pid; bash -c '. tests/support/steps.sh; job() { set -m; sleep 600 & echo $! >pid; wait; }; "
+                    f"start_early job; cat pid >started; rm pid $step_log*; kill -{signal} $$'; true")
+        pid = int((clone.path / "started").read_text(encoding="ascii"))
+        until(lambda job=pid: has_ended(job), f"the job ends after SIG{signal}")
+
+
 def limits_are_longer_on_a_slow_machine(clone):
     clone.add("waits", "exec sleep 1.2", "LABELS unit TIMEOUT 1")
     clone.counts(0, 1)
@@ -166,6 +184,8 @@ TESTS = [
     a_change_selects_the_tests_of_its_module,
     new_tests_are_linted_and_released_ones_are_not,
     an_unknown_part_is_refused,
+    an_early_job_has_the_lowest_priority_and_its_failure_counts,
+    an_early_job_ends_with_the_check,
     limits_are_longer_on_a_slow_machine,
 ]
 
