@@ -27,15 +27,17 @@ void diagnostics::error(std::string text) {
 }
 
 void diagnostics::notice(const position& at, const std::string& text) {
-    all_.push_back({severity::notice, fmt::format("{}: {}", at.text(), text)});
+    all_.push_back({severity::notice, fmt::format("{}: {}", at.text(), text), at.text()});
 }
 
 void diagnostics::warn(const position& at, const std::string& text) {
     warn(fmt::format("{}: {}", at.text(), text));
+    all_.back().place = at.text();
 }
 
 void diagnostics::error(const position& at, const std::string& text) {
     error(fmt::format("{}: {}", at.text(), text));
+    all_.back().place = at.text();
 }
 
 void diagnostics::hint(const position& at, const std::string& text) {

@@ -30,7 +30,8 @@ enum class severity : unsigned char { notice, warning, error };
 
 struct diagnostic {
     config::severity severity;
-    std::string text; // complete, starts with the place where there is one; no line end
+    std::string text;    // complete, starts with the place where there is one; no line end
+    std::string place{}; // "name:line"; empty if it has none
 };
 
 // What a run collects. Errors make the configuration invalid (drbdadm's exit code 10); parsing

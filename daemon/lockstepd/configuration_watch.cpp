@@ -28,11 +28,8 @@ std::string why_unusable(const drbdadm::node_configuration& read, const std::str
     if (first == all.end()) {
         return file + " lacks the resource or this host";
     }
-    const bool has_place = std::ranges::any_of(read.doc.files, [&](const auto& each) {
-        return first->text.starts_with(each->name + ":");
-    });
-    return has_place ? "drbd.conf has an error at " + first->text.substr(0, first->text.find(": "))
-                     : file + " cannot be read";
+    return first->place.empty() ? file + " cannot be read"
+                                : "drbd.conf has an error at " + first->place;
 }
 
 bool waits_for_fence_peer(const config::resource& resource) {

@@ -36,29 +36,31 @@ void check_addresses(const corosync_conf& conf, const corosync_node& node,
         }
     }
     if (node.addresses.size() > 1 && conf.transport != "knet") {
-        into.error(node.where,
-                   fmt::format("two addresses, and transport {} has one network: corosync 3 does "
-                               "not start",
-                               conf.transport),
-                   "transport: knet");
+        into.corosync_error(
+            node.where,
+            fmt::format("two addresses, and transport {} has one network: corosync 3 does "
+                        "not start",
+                        conf.transport),
+            "transport: knet");
     }
 }
 
 void check_nodes(const corosync_conf& conf, const std::map<std::string, std::string>& hosts,
                  findings& into) {
     if (conf.nodes.empty()) {
-        into.error(conf.file, "there is no nodelist: corosync 3 does not start without one",
-                   "nodelist { node { name: ... nodeid: 1 ring0_addr: ... } ... }, each on a line "
-                   "of its own, and a node for each host");
+        into.corosync_error(
+            conf.file, "there is no nodelist: corosync 3 does not start without one",
+            "nodelist { node { name: ... nodeid: 1 ring0_addr: ... } ... }, each on a line "
+            "of its own, and a node for each host");
     }
     std::map<std::uint32_t, std::string> owners; // of the numbers
     for (const corosync_node& each : conf.nodes) {
         if (const auto [owner, is_new] = owners.emplace(each.id, called(each));
             !is_new && each.id != 0) {
-            into.error(each.where,
-                       fmt::format("nodeid {} is that of {}, too: corosync does not start", each.id,
-                                   owner->second),
-                       fmt::format("give {} a number of its own", called(each)));
+            into.corosync_error(each.where,
+                                fmt::format("nodeid {} is that of {}, too: corosync does not start",
+                                            each.id, owner->second),
+                                fmt::format("give {} a number of its own", called(each)));
         }
         if (each.name.empty()) {
             into.warning(each.where, fmt::format("the node {} has no name", each.address),

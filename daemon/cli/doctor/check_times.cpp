@@ -61,10 +61,11 @@ void check_membership(const corosync_conf& conf, findings& into) {
     const milliseconds least = conf.whole_token() * 12 / 10;
     const milliseconds consensus = conf.consensus.value_or(least);
     if (conf.join && *conf.join > consensus) {
-        into.error(conf.file,
-                   fmt::format("join is {} ms, and consensus {} ms: corosync does not start",
-                               conf.join->count(), consensus.count()),
-                   "take out the line join");
+        into.corosync_error(
+            conf.file,
+            fmt::format("join is {} ms, and consensus {} ms: corosync does not start",
+                        conf.join->count(), consensus.count()),
+            "take out the line join");
     }
     if (consensus < least) {
         into.warning(

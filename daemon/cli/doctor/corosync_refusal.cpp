@@ -64,11 +64,7 @@ std::string refusal_in(std::string_view said) {
 }
 
 void check_start(const setup& all, findings& into) {
-    const bool is_known =
-        std::any_of(into.all().begin(), into.all().end(), [](const finding& each) {
-            return each.what.what.find("does not start") != std::string::npos;
-        });
-    if (!all.corosync_refusal.empty() && !is_known) {
+    if (!all.corosync_refusal.empty() && !into.has_corosync_error()) {
         into.error(all.corosync->file,
                    fmt::format("corosync does not start with it: {}", all.corosync_refusal),
                    remedy_for(all.corosync_refusal));

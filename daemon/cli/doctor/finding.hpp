@@ -28,10 +28,17 @@ public:
     void warning(std::string where, std::string what, std::string remedy) {
         all_.push_back({severity::warning, {std::move(what), std::move(where), std::move(remedy)}});
     }
+    // An error with which corosync does not start.
+    void corosync_error(std::string where, std::string what, std::string remedy) {
+        error(std::move(where), std::move(what), std::move(remedy));
+        has_corosync_error_ = true;
+    }
     const std::vector<finding>& all() const { return all_; }
+    bool has_corosync_error() const { return has_corosync_error_; }
 
 private:
     std::vector<finding> all_;
+    bool has_corosync_error_ = false;
 };
 
 } // namespace lockstep::doctor

@@ -73,9 +73,14 @@ public:
     }
 
 private:
-    void refuse(const error& unmasked) {
+    static bool is_denied(const std::string& path) {
+        return ::access(path.c_str(), R_OK) != 0 && errno == EACCES;
+    }
+
+    // `file`: what was being read, for an error that does not have it as its place.
+    void refuse(const error& unmasked, const std::string& file = {}) {
         const error why = settings::without_secrets(unmasked, settings_text_);
-        const bool needs_root = ::geteuid() != 0 && why.what.ends_with(std::strerror(EACCES));
+        const bool needs_root = ::geteuid() != 0 && (is_denied(unmasked.where) || is_denied(file));
         into_.error(why.where, why.what, needs_root ? "run lockstep doctor as root" : why.remedy);
     }
 
@@ -95,7 +100,7 @@ private:
         config::diagnostics found;
         config::reader reader(made_.drbd, found);
         if (const auto done = reader.read_file(from_.drbd); !done) {
-            refuse(done.error());
+            refuse(done.error(), from_.drbd);
             return;
         }
         config::select_hosts(made_.drbd, {made_.host, config::have_local_address}, found);
@@ -210,9 +215,10 @@ private:
         }
         const std::string plain(without_byte_order_mark(*text));
         if (plain.size() != text->size()) {
-            into_.error(from_.corosync,
-                        "the file begins with a byte-order mark: corosync does not start with it",
-                        "save it as UTF-8 without one");
+            into_.corosync_error(
+                from_.corosync,
+                "the file begins with a byte-order mark: corosync does not start with it",
+                "save it as UTF-8 without one");
         }
         auto read = doctor::parse_corosync_conf(plain, from_.corosync);
         if (read) {
@@ -220,8 +226,9 @@ private:
             read_hosts();
             ask_corosync(plain);
         } else {
-            into_.error(read.error().where, read.error().what + ": corosync does not start with it",
-                        read.error().remedy);
+            into_.corosync_error(read.error().where,
+                                 read.error().what + ": corosync does not start with it",
+                                 read.error().remedy);
         }
     }
 
@@ -290,7 +297,7 @@ private:
             return settings::parse_document(settings_text_, from_.lockstep);
         });
         if (!document) {
-            refuse(document.error());
+            refuse(document.error(), from_.lockstep);
             return;
         }
         if (auto read = policies::read(*document)) {
@@ -468,7 +475,7 @@ private:
     void read_record() {
         const auto state = state_directory::look_into(from_.state_directory);
         if (!state) {
-            refuse(state.error());
+            refuse(state.error(), from_.state_directory);
         } else if (*state) {
             for (const auto& [name, record] : (*state)->resources) {
                 if (!record.removed) {
@@ -482,7 +489,7 @@ private:
     void check_node_ids(const arbiter::ledger_state& state) {
         const auto stored = state_directory::names_in(from_.state_directory);
         if (!stored) {
-            refuse(stored.error());
+            refuse(stored.error(), from_.state_directory);
         }
         if (!stored || !made_.corosync) {
             return;

@@ -42,7 +42,7 @@ void a_reason_that_is_known_is_not_said_twice(void**) {
     all.corosync.emplace();
     all.corosync_refusal = "No interfaces defined";
     findings found;
-    found.error("", "there is no nodelist: corosync 3 does not start without", "");
+    found.corosync_error("", "there is no nodelist: corosync 3 does not start without", "");
     check_start(all, found);
     assert_int_equal(found.all().size(), 1);
 }
