@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "daemon/base/process/printable.hpp"
+
 namespace lockstep::fencing {
 
 namespace {
@@ -18,11 +20,7 @@ constexpr std::size_t complaint_max = 500;
 std::string one_line(std::string text) {
     text.erase(text.find_last_not_of('\n') + 1);
     std::replace(text.begin(), text.end(), '\n', ' ');
-    if (text.size() > complaint_max) {
-        text.resize(complaint_max);
-        text += " ...";
-    }
-    return text;
+    return daemon::cut_at_word(text, complaint_max);
 }
 
 agent_run::agent_run(qb_loop_t* loop, const std::string& agent, std::string input,

@@ -53,4 +53,12 @@ std::string printable_line(std::string_view text) {
     return line;
 }
 
+std::string cut_at_word(std::string_view text, std::size_t bytes_max) {
+    if (text.size() <= bytes_max) {
+        return std::string(text);
+    }
+    const std::size_t blank = text.find_last_of(" \t\n", bytes_max);
+    return std::string(text.substr(0, blank != text.npos ? blank : bytes_max)) + " ...";
+}
+
 } // namespace lockstep::daemon

@@ -59,7 +59,7 @@ result<Value> decoded(const std::string& text) {
     try {
         return nlohmann::json::parse(text).get<Value>();
     } catch (const nlohmann::json::exception&) {
-        return fail(printable(text.substr(0, 1000)));
+        return fail(printable(cut_at_word(text, 1000)));
     }
 }
 

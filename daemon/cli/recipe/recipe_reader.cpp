@@ -30,7 +30,7 @@ result<> evaluate(const variable& wanted, values& known) {
     const std::string first_line = done.output.substr(0, done.output.find('\n'));
     if (!done.good()) {
         if (done.end.complaint.empty()) {
-            done.end.complaint = daemon::printable_line(first_line.substr(0, 200));
+            done.end.complaint = daemon::printable_line(daemon::cut_at_word(first_line, 200));
         }
         return fail(fmt::format("the command of the variable {} has failed: {}", wanted.name,
                                 done.end.text()),

@@ -350,7 +350,7 @@ void examiner::tell() {
     answers changed;
     for (auto& [resource, its] : services_) {
         answer now = its.of_last_look;
-        now.unexamined = daemon::printable_line(now.unexamined.substr(0, 300));
+        now.unexamined = daemon::printable_line(daemon::cut_at_word(now.unexamined, 296));
         outside_writes::by_path files = writes_.of(resource);
         std::erase_if(files, [](const auto& each) { return !each.second.is_confirmed; });
         if (auto state = finding_of_state(its.is, its.data_paths_outside, files)) {

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "daemon/base/process/child_process.hpp"
+#include "daemon/base/process/printable.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -149,11 +150,17 @@ void a_program_that_does_not_load_holds_up_nothing(void**) {
     ::close(lease);
 }
 
+void its_long_output_is_cut_between_words(void**) {
+    assert_string_equal(lockstep::daemon::cut_at_word("no such file", 12).c_str(), "no such file");
+    assert_string_equal(lockstep::daemon::cut_at_word("no such file", 10).c_str(), "no such ...");
+}
+
 } // namespace
 
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(it_reads_its_input),
+        cmocka_unit_test(its_long_output_is_cut_between_words),
         cmocka_unit_test(its_environment_takes_the_place_of_ours),
         cmocka_unit_test(one_that_takes_too_long_is_killed_with_what_it_started),
         cmocka_unit_test(nothing_is_left_of_one_that_nobody_waits_for),
