@@ -27,6 +27,9 @@ struct distant_copy {
     bool is_well() const { return away_since == 0 && unusable_since == 0 && is_current; }
     // What follows its name: "lags by 0.2 s (12 KiB)".
     std::string state_text() const;
+    std::string sentence() const {
+        return "The distant copy on " + host + " " + state_text() + ".";
+    }
 
     bool operator==(const distant_copy&) const = default;
 };

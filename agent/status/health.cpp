@@ -152,6 +152,13 @@ health connected(const snapshot& of) {
     const bool nobody_has_data = any_volume(of, [&of](const volume_snapshot& each) {
         return is_behind(each) && peer_disk(of, each) <= disk::outdated;
     });
+    const bool peer_lacks_disk = any_peer_device(of.first_connection(), [](const auto& each) {
+        return each.state.peer_disk <= disk::failed;
+    });
+    if (nobody_has_data && peer_lacks_disk) {
+        return {urgency::at_once, "Neither node has current data. The peer's disk may have the "
+                                  "last writes: repair it, and run drbdadm attach on the peer."};
+    }
     if (nobody_has_data) {
         return {urgency::at_once, "Neither node has current data. For a new pair, run drbdadm "
                                   "primary --force on the node whose data you keep."};
@@ -161,9 +168,6 @@ health connected(const snapshot& of) {
                 fmt::format("This disk is not in sync yet{}: only the peer has complete data.",
                             progress_of(of.first_connection()))};
     }
-    const bool peer_lacks_disk = any_peer_device(of.first_connection(), [](const auto& each) {
-        return each.state.peer_disk <= disk::failed;
-    });
     if (peer_lacks_disk) {
         return {urgency::at_once, "Only this node has the data: the peer's disk is missing. Repair "
                                   "it, and run drbdadm attach on the peer."};
@@ -204,6 +208,22 @@ std::string peers_where(const snapshot& of, Condition holds) {
     return all;
 }
 
+// A forced promotion would discard the writes of a disk that is only out of reach.
+health without_current_data(const snapshot& of) {
+    const std::string unseen =
+        peers_where(of, [](const connection_snapshot&, const peer_device_snapshot& each) {
+            return !each.client && (each.state.connection < connection::connected ||
+                                    each.state.peer_disk <= disk::failed);
+        });
+    return {urgency::at_once,
+            "No reachable node has current data. " +
+                (unseen.empty() ? "For a new resource, run drbdadm primary --force on the node "
+                                  "whose data you keep."
+                                : fmt::format("The last writes may be on {}: start the resource "
+                                              "there, with its disk and its connections.",
+                                              unseen))};
+}
+
 std::optional<health> stopped_mesh(const snapshot& of) {
     const auto given_up = [&of](std::string_view why) {
         return peers_where(of, [why](const connection_snapshot& link, const peer_device_snapshot&) {
@@ -239,9 +259,7 @@ std::optional<health> stopped_mesh(const snapshot& of) {
                 names_of(of, lacks_disk))};
     }
     if (control::promotion_of(of).score == 0) {
-        return health{urgency::at_once,
-                      "No reachable node has current data. For a new resource, run drbdadm primary "
-                      "--force on the node whose data you keep."};
+        return without_current_data(of);
     }
     return std::nullopt;
 }

@@ -33,11 +33,16 @@ bool is_heir(const replica& each) {
     return !each.primary && has_current_data(each) && each.able;
 }
 
+bool has_failed_service(const replica& each) {
+    return each.is_in_doubt || each.trouble_kind == "start-failed" ||
+           each.trouble_kind == "monitor-failed";
+}
+
 // Judges one resource that has a record.
 class judge {
 public:
-    judge(const cluster_status& cluster, const cluster_status::resource& resource)
-        : cluster_(cluster), resource_(resource) {
+    judge(const cluster_status& cluster, const cluster_status::resource& resource, reader whose)
+        : cluster_(cluster), resource_(resource), reader_(whose) {
         const auto found = std::ranges::find_if(resource.replicas, &replica::primary);
         primary_ = found != resource.replicas.end() ? &*found : nullptr;
     }
@@ -53,11 +58,13 @@ private:
     std::optional<verdict> against_needs() const;
     std::optional<verdict> against_quorum() const;
     std::string called(const std::string& node) const {
-        return node == cluster_.self ? "this node" : node;
+        return node == cluster_.self && reader_ == reader::on_this_node ? "this node" : node;
     }
     bool is_pacemakers() const { return resource_.promotion == "pacemaker"; }
     std::string if_primary_died() const { return "if " + called(primary_->node) + " died now"; }
     std::string service_trouble() const;
+    std::vector<std::string> service_troubles() const;
+    std::string offline_remedy() const;
     verdict without_primary() const;
     std::string heirs() const;
     const voter* offline_with_current_data() const;
@@ -70,6 +77,7 @@ private:
 
     const cluster_status& cluster_;
     const cluster_status::resource& resource_;
+    const reader reader_;
     const replica* primary_ = nullptr;
 };
 
@@ -84,10 +92,31 @@ std::string judge::service_trouble() const {
     return fmt::format("{}", fmt::join(all, "; "));
 }
 
+std::vector<std::string> judge::service_troubles() const {
+    std::vector<std::string> all;
+    for (const replica& each : resource_.replicas) {
+        if (!each.trouble.empty() && (primary_ == nullptr || &each == primary_)) {
+            all.push_back(each.trouble);
+        }
+    }
+    return all;
+}
+
+// Empty if all nodes are online. A daemon cannot tell whether a silent node is off.
+std::string judge::offline_remedy() const {
+    const auto away = std::ranges::find(cluster_.voters, false, &voter::here);
+    return away == cluster_.voters.end()
+               ? ""
+               : fmt::format("Start lockstepd on {}, or switch that node on", away->name);
+}
+
 verdict judge::without_primary() const {
     const std::string explain = fmt::format("lockstep explain {} says why.", resource_.name);
     if (!cluster_.majority) {
-        return {urgency::soon, {}, "No node that this one reaches is Primary."};
+        return {urgency::soon,
+                {},
+                fmt::format("No node that {} reaches is Primary.",
+                            reader_ == reader::anywhere ? cluster_.self : "this one")};
     }
     if (resource_.promotion == "manual" || !resource_.protects) {
         return {urgency::none, {}, "No online node is Primary: " + explain};
@@ -99,7 +128,9 @@ verdict judge::without_primary() const {
     return {is_wanted ? urgency::at_once : urgency::soon,
             {},
             fmt::format("The service is down: no online node is Primary{}{}. {}",
-                        cause.empty() ? "" : "; ", cause, explain)};
+                        cause.empty() ? "" : "; ", cause, explain),
+            {},
+            forecast && !forecast->down.empty() ? std::vector<std::string>{} : service_troubles()};
 }
 
 verdict judge::service() const {
@@ -128,7 +159,9 @@ verdict judge::service() const {
             fmt::format("The service is down: {}.",
                         !trouble.empty()
                             ? trouble
-                            : fmt::format("its state on {} is {}", where, primary_->services))};
+                            : fmt::format("its state on {} is {}", where, primary_->services)),
+            {},
+            service_troubles()};
 }
 
 std::optional<verdict> judge::against_record() const {
@@ -194,6 +227,8 @@ std::optional<verdict> judge::against_data() const {
             called(primary_->current ? primary_->node : other->node),
             offline != nullptr
                 ? fmt::format("{} is in sync, but its lockstepd is offline", offline->name)
+            : all.size() == 1 && !offline_remedy().empty()
+                ? offline_remedy()
                 : "See drbdadm status " + resource_.name));
     }
     if (auto found = against_quorum()) {
@@ -201,9 +236,11 @@ std::optional<verdict> judge::against_data() const {
     }
     if (!resource_.has_all_hosts.value_or(all.size() <= 2 ||
                                           std::ranges::all_of(all, &replica::connected))) {
-        return not_safe(fmt::format(
-            "a host or a disk is missing, and one more may cost the quorum. See drbdadm status {}.",
-            resource_.name));
+        const bool is_host =
+            std::ranges::all_of(all, &replica::current) && !offline_remedy().empty();
+        return not_safe(
+            fmt::format("a host or a disk is missing, and one more may cost the quorum. {}.",
+                        is_host ? offline_remedy() : "See drbdadm status " + resource_.name));
     }
     return std::nullopt;
 }
@@ -222,10 +259,9 @@ std::optional<verdict> judge::against_votes(const voter& lost) const {
     if (lost.is_dispensable == voter::dispensable::unknown) {
         return unknown("this lockstepd is older than its tools, so restart it");
     }
-    const auto away = std::ranges::find(cluster_.voters, false, &voter::here);
     return not_safe(
         fmt::format("if {} died now, no majority would be left. {}.", called(lost.name),
-                    away != cluster_.voters.end() ? "Start lockstepd on " + away->name
+                    !offline_remedy().empty() ? offline_remedy()
                     : !cluster_.quorum_device.empty()
                         ? cluster_.quorum_device
                         : "It needs a fencing device that works, or one more node that votes"));
@@ -261,26 +297,33 @@ std::optional<verdict> judge::against_nodes() const {
         const auto other = std::ranges::find_if(resource_.replicas, [](const replica& each) {
             return !each.primary && has_current_data(each);
         });
-        return not_safe(
+        verdict made = not_safe(
             fmt::format("{}, {} would have the data, but could not run the services. Correct the "
                         "problem shown for that node, or end its standby: lockstep online.",
                         if_primary_died(), called(other->node)));
+        made.is_after_failure = has_failed_service(*other);
+        return made;
     }
     for (const replica& each : resource_.replicas) {
         if (each.able && !each.trouble.empty()) {
-            return not_safe(joined(
+            verdict made = not_safe(joined(
                 fmt::format("on {}, {}.", called(each.node), each.trouble),
                 each.is_in_doubt && !each.primary
                     ? fmt::format("Correct the cause, then show that the service runs there: "
                                   "lockstep evict {} --to {}.",
                                   resource_.name, each.node)
                     : ""));
+            made.quoted = {each.trouble};
+            made.is_after_failure = has_failed_service(each);
+            return made;
         }
     }
     for (const cluster_status::fault& each : cluster_.faults) {
         if (endangers(each)) {
-            return not_safe(fmt::format("on {}, {}.{}", called(each.node), each.text,
-                                        each.kind.empty() ? "" : " " + each.remedy + "."));
+            verdict made = not_safe(fmt::format("on {}, {}.{}", called(each.node), each.text,
+                                                each.kind.empty() ? "" : " " + each.remedy + "."));
+            made.quoted = {each.text};
+            return made;
         }
     }
     return std::nullopt;
@@ -345,13 +388,14 @@ std::optional<verdict> judge::against_needs() const {
         if (needed == nullptr || !seen.insert(name).second) {
             continue;
         }
-        const judge other(cluster_, *needed);
+        const judge other(cluster_, *needed, reader_);
         if (!other.is_served()) {
             return not_safe(fmt::format("it needs resource {}, which does not run.", name));
         }
         if (verdict its = other.against_record().value_or(other.own_survival()); !its.is_safe()) {
-            its.sentence = fmt::format("It needs resource {}, and is no safer than that one. {}",
-                                       name, its.sentence);
+            its.problem = fmt::format("It needs resource {}, and is no safer than that one.", name);
+            its.sentence = joined(its.problem, its.sentence);
+            its.quoted.clear();
             if (its.how != urgency::none) {
                 return its;
             }
@@ -401,14 +445,19 @@ verdict with_engine(verdict cluster, const health& local) {
 }
 
 verdict of_cluster(const cluster_status& cluster, const cluster_status::resource& resource,
-                   const health& local) {
-    const judge asked(cluster, resource);
+                   const health& local, reader whose) {
+    const judge asked(cluster, resource, whose);
     const verdict service = asked.service();
     const auto against_record = asked.against_record();
     verdict made = with_engine(against_record      ? *against_record
                                : asked.is_served() ? asked.survival()
                                                    : verdict{service.how, {}, {}},
                                local);
+    made.problem = joined(service.how == urgency::none ? "" : service.sentence,
+                          made.how == urgency::none ? ""
+                          : made.problem.empty()    ? made.sentence
+                                                    : made.problem);
+    made.quoted.insert(made.quoted.end(), service.quoted.begin(), service.quoted.end());
     made.how = std::max(made.how, service.how);
     made.sentence = joined(service.sentence, made.sentence);
     for (const cluster_status::fault& each : cluster.warnings) {
@@ -419,25 +468,29 @@ verdict of_cluster(const cluster_status& cluster, const cluster_status::resource
     }
     for (const distant_copy& each : resource.distant_copies) {
         made.how = std::max(made.how, each.is_well() ? urgency::none : urgency::soon);
-        made.sentence = joined(
-            made.sentence, fmt::format("The distant copy on {} {}.", each.host, each.state_text()));
+        made.sentence = joined(made.sentence, each.sentence());
     }
     return made;
 }
 
 verdict judged(const daemon_answer& daemon, const cluster_status::resource* resource,
-               const std::optional<health>& fresh) {
-    const health local = fresh                 ? *fresh
-                         : resource != nullptr ? resource->engine.value_or(health{})
-                                               : health{};
+               const std::optional<health>& fresh, reader whose) {
+    health local = fresh                 ? *fresh
+                   : resource != nullptr ? resource->engine.value_or(health{})
+                                         : health{};
+    if (whose == reader::anywhere && daemon.status && !local.sentence.empty()) {
+        local.sentence =
+            fmt::format("The engine on {} reports: {}", daemon.status->self, local.sentence);
+    }
     verdict made{local.how, takeover::not_promised, local.sentence};
     if (resource != nullptr && resource->was_recorded) {
-        made = of_cluster(*daemon.status, *resource, local);
+        made = of_cluster(*daemon.status, *resource, local, whose);
     } else if (resource != nullptr) {
         made.sentence =
             joined(made.sentence, fmt::format("lockstepd does not manage this resource until you "
                                               "run: lockstep create {} --in-sync NODE.",
                                               resource->name));
+        made.problem = made.sentence;
     } else if (daemon.is_silent) {
         made.how = std::max(made.how, urgency::soon);
         made.sentence =
@@ -460,8 +513,8 @@ std::string_view verdict::label() const {
 }
 
 verdict verdict_of(const daemon_answer& daemon, const std::string& resource,
-                   const std::optional<health>& local) {
-    return judged(daemon, daemon.status ? daemon.status->find(resource) : nullptr, local);
+                   const std::optional<health>& local, reader whose) {
+    return judged(daemon, daemon.status ? daemon.status->find(resource) : nullptr, local, whose);
 }
 
 // The daemon's own view of the steps counts, because the reports are gone while corosync is.
@@ -491,18 +544,18 @@ std::string why_not_served_here(const daemon_answer& daemon, const control::snap
 
 std::map<std::string, verdict> verdicts_of(const daemon_answer& daemon,
                                            const std::vector<control::snapshot>& engines,
-                                           const std::vector<std::string>& silent) {
+                                           const std::vector<std::string>& silent, reader whose) {
     std::map<std::string, verdict> all;
     for (const control::snapshot& each : engines) {
-        all[each.resource] = verdict_of(daemon, each.resource, health_of(each));
+        all[each.resource] = verdict_of(daemon, each.resource, health_of(each), whose);
     }
     for (const std::string& each : silent) {
-        all[each] = verdict_of(daemon, each, health_of_silent_engine());
+        all[each] = verdict_of(daemon, each, health_of_silent_engine(), whose);
     }
     if (daemon.status) {
         for (const cluster_status::resource& each : daemon.status->resources) {
             if (each.was_recorded && !all.contains(each.name)) {
-                all[each.name] = judged(daemon, &each, std::nullopt);
+                all[each.name] = judged(daemon, &each, std::nullopt, whose);
             }
         }
     }

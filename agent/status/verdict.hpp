@@ -26,6 +26,9 @@ struct verdict {
     urgency how = urgency::none;
     takeover after_loss = takeover::not_promised;
     std::string sentence;
+    std::string problem{}; // the part of the sentence that somebody should act on; may be empty
+    std::vector<std::string> quoted{}; // the troubles and faults that `problem` repeats
+    bool is_after_failure = false;     // the service runs, and only its earlier failure is wrong
 
     bool is_safe() const { return after_loss == takeover::automatic; }
     // "safe", "in sync", "not protected" or "needs somebody".
@@ -38,9 +41,12 @@ struct daemon_answer {
     bool is_silent = false; // it has no status because it hangs or has died, not because none runs
 };
 
+// A sentence for a reader on this node says "this node". Any other gives the node's name.
+enum class reader : std::uint8_t { on_this_node, anywhere };
+
 // `local` is a fresh look at this node's engine. Without one, the daemon's last look counts.
 verdict verdict_of(const daemon_answer& daemon, const std::string& resource,
-                   const std::optional<health>& local);
+                   const std::optional<health>& local, reader whose = reader::on_this_node);
 
 // For a load balancer. Empty: the service runs on this node. Without a daemon, or in maintenance,
 // a Primary that can serve I/O counts as that.
@@ -49,6 +55,7 @@ std::string why_not_served_here(const daemon_answer& daemon, const control::snap
 // For the resources of this node's engines, and those that the cluster has a record of.
 std::map<std::string, verdict> verdicts_of(const daemon_answer& daemon,
                                            const std::vector<control::snapshot>& engines,
-                                           const std::vector<std::string>& silent);
+                                           const std::vector<std::string>& silent,
+                                           reader whose = reader::on_this_node);
 
 } // namespace lockstep::status

@@ -92,7 +92,7 @@ class Course:
             r"(?:writes|keeps data in) (/[^ ,]+)": self.lies_outside,
             r"nothing of the service listens at its address (\d[\d.]*\d)": lambda address: self.service.records(address) is None,
             r"(\w+) is in sync, but its lockstepd is offline": lambda name: name in self.stopped_daemons() and self.current_standbys(),
-            r"no online node would have current data. See": lambda: not self.current_standbys(),
+            r"no online node would have current data. (?:See|Start)": lambda: not self.current_standbys(),
             r"the peer's disk is missing": lambda: status(self.standbys()[0])["devices"][0]["disk-state"] == "Diskless",
             r"a host or a disk is missing|would have no quorum": lambda: len(self.current_standbys()) < len(self.standbys()),
             r"Start lockstepd on (\w+)": lambda name: name in self.stopped_daemons(),

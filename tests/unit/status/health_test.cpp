@@ -68,6 +68,25 @@ void without_its_peer_it_says_what_is_at_stake(void**) {
          });
 }
 
+void force_is_not_advised_while_a_disk_is_out_of_reach(void**) {
+    says(urgency::at_once,
+         "Neither node has current data. The peer's disk may have the last writes: repair it, and "
+         "run drbdadm attach on the peer.",
+         [](snapshot& now) {
+             now.volumes[0].state.disk = disk::outdated;
+             samples::peer(now).state.peer_disk = disk::diskless;
+         });
+    says(urgency::at_once,
+         "No reachable node has current data. The last writes may be on beta: start the resource "
+         "there, with its disk and its connections.",
+         [](snapshot& now) {
+             lost(now);
+             now.is_mesh = true;
+             now.connections[0].peer.emplace().name = "beta";
+             now.volumes[0].state.disk = disk::outdated;
+         });
+}
+
 void a_resync_says_who_has_everything(void**) {
     says(urgency::at_once,
          "Neither node has current data. For a new pair, run drbdadm primary --force on the node "
@@ -145,6 +164,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_pair_in_sync_is_safe),
         cmocka_unit_test(without_its_peer_it_says_what_is_at_stake),
+        cmocka_unit_test(force_is_not_advised_while_a_disk_is_out_of_reach),
         cmocka_unit_test(a_resync_says_who_has_everything),
         cmocka_unit_test(a_missing_disk_is_urgent),
         cmocka_unit_test(whoever_waits_is_told_for_what),

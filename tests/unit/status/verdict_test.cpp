@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "agent/status/overview.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -76,8 +77,8 @@ void the_loss_of_each_node_must_leave_a_majority(void**) {
     trio now;
     now.cluster.voters[2].here = false;
     now.cluster.voters[1].is_dispensable = dispensable::no;
-    now.says(urgency::soon,
-             "Not safe: if beta died now, no majority would be left. Start lockstepd on gamma.");
+    now.says(urgency::soon, "Not safe: if beta died now, no majority would be left. Start "
+                            "lockstepd on gamma, or switch that node on.");
     now.cluster.voters.pop_back();
     now.cluster.voters[1].is_dispensable = dispensable::if_fenced;
     now.says(urgency::soon, "It needs a fencing device that works");
@@ -205,6 +206,42 @@ void a_broken_device_fences_nobody(void**) {
     assert_false(parse_cluster_status("{}").has_value());
 }
 
+void a_reader_elsewhere_gets_the_name_of_the_node(void**) {
+    trio now;
+    now.cluster.resources = {now.r0};
+    const verdict its = verdict_of({now.cluster}, "r0", std::nullopt, reader::anywhere);
+    assert_true(its.sentence.starts_with("The service runs on alpha. Safe: if alpha died now"));
+}
+
+void the_overview_has_a_row_for_each_resource_and_each_problem_once(void**) {
+    trio now;
+    now.r0.group = "r0";
+    now.r0.replicas[0].is_up_to_date = now.r0.replicas[1].is_up_to_date = true;
+    now.cluster.resources = {now.r0, now.r0};
+    now.cluster.resources[1].name = "web";
+    now.cluster.resources[1].needs = {"r0"};
+    assert_string_equal(overview_of(now.cluster).c_str(),
+                        "alpha: 3 of 3 nodes online; resources: 2 safe\n\n"
+                        "RESOURCE  PRIMARY  SERVICE  REPLICAS     RELATIONS  VERDICT\n"
+                        "r0        alpha    running  alpha, beta  -          safe\n"
+                        "web       alpha    running  alpha, beta  with r0    safe\n");
+    now.cluster.faults = {{"beta", "system-disk", "", "/run is full", "Free some space"}};
+    assert_true(
+        overview_of(now.cluster)
+            .ends_with(
+                "not protected\n\n- system-disk fault on beta: /run is full. Free some space.\n"));
+    now.cluster.faults.clear();
+    now.cluster.voters[1].here = false;
+    for (cluster_status::resource& each : now.cluster.resources) {
+        each.replicas.pop_back();
+    }
+    const std::string shown = overview_of(now.cluster);
+    assert_true(shown.starts_with("alpha: 2 of 3 nodes online (beta offline); resources: 2 not"));
+    assert_true(
+        shown.ends_with("\n\n- r0, web: Not safe: if alpha died now, no online node would "
+                        "have current data. Start lockstepd on beta, or switch that node on.\n"));
+}
+
 } // namespace
 
 int main() {
@@ -220,6 +257,8 @@ int main() {
         cmocka_unit_test(an_unusable_distant_copy_is_a_warning),
         cmocka_unit_test(the_local_engine_can_overrule_the_cluster),
         cmocka_unit_test(without_an_answer_of_the_daemon_nothing_is_safe),
+        cmocka_unit_test(a_reader_elsewhere_gets_the_name_of_the_node),
+        cmocka_unit_test(the_overview_has_a_row_for_each_resource_and_each_problem_once),
         cmocka_unit_test(a_broken_device_fences_nobody),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
