@@ -60,12 +60,12 @@ void notifier::post(notice what) {
 }
 
 void notifier::failed_over(const supervision::failover& done) {
-    post(
-        {0, "failover", done.resource, fmt::format("moved from {} to {}", done.from, done.to),
-         fmt::format("The cause: {}. {}, {:.1f} s after this node noticed.", done.cause,
-                     done.has_started ? "It runs again" : "It did not start, and is in maintenance",
-                     static_cast<double>(done.takeover_ms + done.promotion_ms + done.services_ms) /
-                         1000)});
+    post({0, "failover", done.resource, fmt::format("moved from {} to {}", done.from, done.to),
+          fmt::format(
+              "The cause: {}. {}, {:.1f} s after {} noticed.", done.cause,
+              done.has_started ? "It runs again" : "It did not start, and is in maintenance",
+              static_cast<double>(done.takeover_ms + done.promotion_ms + done.services_ms) / 1000,
+              env_.own_name())});
 }
 
 void notifier::fenced(node_id node, const fencing::outcome& how) {
@@ -157,8 +157,13 @@ void notifier::watch_verdicts() {
         return;
     }
     if (auto cluster = status::parse_cluster_status(status_())) {
-        for (notice& each :
-             verdicts_.observe(status::verdicts_of({*std::move(cluster)}, {}, {}), boot_time())) {
+        const auto knows_failures = [this](const std::string& name) {
+            return handlers::decide_event("verdict", name, rules_) ==
+                   handlers::decide_event("service-failed", name, rules_);
+        };
+        for (notice& each : verdicts_.observe(
+                 status::verdicts_of({*std::move(cluster)}, {}, {}, status::reader::anywhere),
+                 boot_time(), knows_failures)) {
             each.text = fmt::format("{} reports: {}", env_.own_name(), each.text);
             post(std::move(each));
         }

@@ -1,6 +1,9 @@
 #include "daemon/supervision/notice_queue.hpp"
 
+#include <algorithm>
 #include <utility>
+
+#include "daemon/supervision/verdict_changes.hpp"
 
 namespace lockstep::supervision {
 
@@ -13,14 +16,33 @@ void notice_queue::configured(const node_set& members) {
     std::erase_if(pending_, [this](const entry& each) { return !each.holders.contains(self_); });
 }
 
-void notice_queue::received(const notice& what, instant now) {
-    bool is_repeated = false;
-    if (!what.topic.empty()) {
-        auto& [state, since] = topics_[what.topic];
-        is_repeated = state == what.state && now < since + repeated_notice_after;
-        since = is_repeated ? since : now;
-        state = what.state;
+bool notice_queue::repeats_failure(const notice& what, instant now) {
+    std::erase_if(failures_,
+                  [now](const auto& each) { return now >= each.second + repeated_notice_after; });
+    return !failures_.try_emplace(what.resource, now).second;
+}
+
+bool notice_queue::repeats_topic(const notice& what, instant now) {
+    auto& [last, since] = topics_[what.topic];
+    // Only the node with the fault may see how urgent it is.
+    const bool is_lesser_view = level_of(last) == verdict_level::needs_somebody &&
+                                level_of(what) == verdict_level::not_safe &&
+                                now < since + lesser_verdict_lasts;
+    if (is_lesser_view || (last.state == what.state && now < since + repeated_notice_after)) {
+        return true;
     }
+    last = what;
+    since = now;
+    if (const auto level = level_of(what); level && level <= verdict_level::in_sync) {
+        failures_.erase(what.resource);
+    }
+    return false;
+}
+
+void notice_queue::received(const notice& what, instant now) {
+    const bool is_repeated = what.event == "service-failed"
+                                 ? repeats_failure(what, now)
+                                 : !what.topic.empty() && repeats_topic(what, now);
     if (members_.contains(self_) && pending_.size() < pending_notices_max) {
         pending_.push_back({what, members_, is_repeated});
     }
@@ -47,6 +69,8 @@ notice_queue::due_notices notice_queue::take_due() {
             due.fresh.push_back(each.what);
         }
     }
+    // The first notice of a message is its subject.
+    std::ranges::stable_sort(due.fresh, std::greater<>(), level_of);
     return due;
 }
 

@@ -4,6 +4,9 @@
 // received it tries; if that one leaves, fails or has no addressee, the next one does. All see
 // these events in one order, so a notice is delivered twice only if its sender dies during the
 // delivery.
+//
+// The restarts of a failed service, and its attempts on other nodes, count as one failure until the
+// verdict is good again, or for repeated_notice_after.
 #pragma once
 
 #include <deque>
@@ -33,7 +36,8 @@ public:
     void received(node_id from, const notices_handled& what);
     void forget_topic(const std::string& topic) { topics_.erase(topic); }
 
-    // Each is returned once. The caller must broadcast notices_handled for it.
+    // Each is returned once, the most urgent first. The caller must broadcast notices_handled for
+    // it.
     due_notices take_due();
 
 private:
@@ -44,10 +48,14 @@ private:
         bool is_taken = false;
     };
 
+    bool repeats_failure(const notice& what, instant now);
+    bool repeats_topic(const notice& what, instant now);
+
     const node_id self_;
     node_set members_;
     std::deque<entry> pending_;
-    std::map<std::string, std::pair<std::string, instant>> topics_; // the last state, and its time
+    std::map<std::string, std::pair<notice, instant>> topics_; // the last report, and its time
+    std::map<std::string, instant> failures_; // when that resource's failure was reported
 };
 
 } // namespace lockstep::supervision

@@ -5,7 +5,9 @@
 // more time, because the other nodes may still be booting.
 #pragma once
 
+#include <functional>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,18 +19,30 @@ namespace lockstep::supervision {
 constexpr instant verdict_lasts = 5 * second;
 constexpr instant first_verdict_lasts = 60 * second;
 
+// A service that keeps failing seems less urgent during each attempt.
+constexpr instant lesser_verdict_lasts = 60 * second;
+
+// From good to bad.
+enum class verdict_level : std::uint8_t { safe, in_sync, after_failure, not_safe, needs_somebody };
+
+// Of a notice's `state`; none if it is not about a verdict.
+std::optional<verdict_level> level_of(const notice& what);
+
 class verdict_changes {
 public:
+    // Whether those who get the verdicts of that resource are also told of its failed services.
+    using failure_audience = std::function<bool(const std::string& resource)>;
+
     // The notices have no id yet.
-    std::vector<notice> observe(const std::map<std::string, status::verdict>& verdicts,
-                                instant now);
+    std::vector<notice> observe(const std::map<std::string, status::verdict>& verdicts, instant now,
+                                const failure_audience& knows_failures = {});
     // Some state has not lasted yet.
     bool is_waiting() const { return is_waiting_; }
 
 private:
     struct history {
-        std::string settled;
-        std::string latest;
+        std::optional<verdict_level> settled;
+        std::optional<verdict_level> latest;
         instant since = 0; // when the verdict first differed from the settled one
     };
 

@@ -85,6 +85,59 @@ void only_a_change_that_lasts_is_reported(void**) {
     assert_string_equal(reports_within(safe, 20).c_str(), "Safe.");
 }
 
+void the_attempts_of_a_failed_service_are_one_failure(void**) {
+    three_queues all;
+    std::uint64_t id = 0;
+    const auto fails = [&](const char* resource, instant now) {
+        all.deliver(notice{++id, "service-failed", resource, "", ""}, now);
+        return all.senders();
+    };
+    assert_string_equal(fails("r0", second).c_str(), "100");
+    assert_string_equal(fails("r0", 40 * second).c_str(), "000");
+    assert_string_equal(fails("r1", 40 * second).c_str(), "100");
+    all.deliver(notice{++id, "verdict", "r0", "", "", "verdict r0", "Safe"}, 50 * second);
+    assert_string_equal(fails("r0", 60 * second).c_str(), "200");
+    assert_string_equal(fails("r1", 40 * second + repeated_notice_after).c_str(), "100");
+}
+
+void the_most_urgent_view_comes_first_and_once(void**) {
+    three_queues all;
+    std::uint64_t id = 0;
+    all.deliver(notice{++id, "verdict", "r0", "", "", "verdict r0", "Not safe"}, second);
+    for (const char* const state :
+         {"Not safe, and needs somebody", "Not safe", "Not safe, and needs somebody"}) {
+        all.deliver(notice{++id, "verdict", "r1", "", "", "verdict r1", state}, second);
+    }
+    const auto due = all.queues[0].take_due().fresh;
+    assert_int_equal(due.size(), 2);
+    assert_string_equal(due.front().resource.c_str(), "r1");
+}
+
+void a_reported_failure_is_not_repeated_by_the_verdict(void**) {
+    const status::verdict safe{urgency::none, status::takeover::automatic, "Safe."};
+    const status::verdict in_doubt{
+        .how = urgency::soon, .sentence = "Doubt.", .is_after_failure = true};
+    const status::verdict unsafe{urgency::soon, {}, "Not safe."};
+    const status::verdict down{urgency::at_once, {}, "Down."};
+    const auto reports = [](bool knows_failures, const std::vector<status::verdict>& each_20_s) {
+        verdict_changes changes;
+        std::string all;
+        for (std::size_t at = 0; at < each_20_s.size() * 20; ++at) {
+            for (const notice& each :
+                 changes.observe({{"r0", each_20_s[at / 20]}}, at * second,
+                                 [=](const std::string&) { return knows_failures; })) {
+                all += each.text;
+            }
+        }
+        return all;
+    };
+    assert_string_equal(reports(true, {safe, in_doubt, safe}).c_str(), "Safe.");
+    assert_string_equal(reports(false, {safe, in_doubt, safe}).c_str(), "Doubt.Safe.");
+    assert_string_equal(reports(true, {safe, in_doubt, unsafe}).c_str(), "Not safe.");
+    assert_string_equal(reports(true, {safe, down, unsafe, down, unsafe, safe}).c_str(),
+                        "Down.Safe.");
+}
+
 } // namespace
 
 int main() {
@@ -92,6 +145,9 @@ int main() {
         cmocka_unit_test(one_node_delivers_and_the_next_if_that_one_dies_or_declines),
         cmocka_unit_test(what_was_delivered_is_not_repeated_after_a_loss),
         cmocka_unit_test(a_state_that_several_nodes_report_is_delivered_once),
+        cmocka_unit_test(the_attempts_of_a_failed_service_are_one_failure),
+        cmocka_unit_test(the_most_urgent_view_comes_first_and_once),
+        cmocka_unit_test(a_reported_failure_is_not_repeated_by_the_verdict),
         cmocka_unit_test(only_a_change_that_lasts_is_reported),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
