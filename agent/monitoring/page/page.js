@@ -14,7 +14,7 @@
 const LABELS = ["needs somebody", "not protected", "in sync", "safe"];
 const GRAPH_SECONDS = 120;
 const FILTER_FROM = 10; // resources
-const SENTENCES = 5; // the picture explains this many problems; each card has its own sentence
+const SENTENCES = 5; // the picture explains this many problems; the cards explain the others
 const byName = new Intl.Collator(undefined, {numeric: true}).compare;
 
 /** @type {{at: number, written: number, synced: number}[]} */
@@ -43,15 +43,17 @@ function volumeLine({minor, peer, connection, disk, peerDisk, waitsFor, sync}) {
   return line;
 }
 
-/** @type {(resources: Resource[]) => void} */
-function showResources(resources) {
+/** @type {(resources: Resource[], said: Set<string>) => void} */
+function showResources(resources, said) {
   const list = document.getElementById("resources");
   resources.forEach((each, at) => {
-    const shown = JSON.stringify(each, (key, value) => key === "writtenKib" ? undefined : value);
+    const sentence = said.has(each.sentence) ? "" : each.sentence;
+    said.add(each.sentence);
+    const shown = JSON.stringify({...each, sentence}, (key, value) => key === "writtenKib" ? undefined : value);
     const old = list.children[at];
     if (old?.dataset.shown === shown) return;
     const card = element("article", element("header", element("h2", each.name), each.role),
-                         element("p", each.sentence), ...each.volumes.map(volumeLine));
+                         element("p", sentence), ...each.volumes.map(volumeLine));
     Object.assign(card.dataset, {shown, urgency: each.urgency});
     if (old) old.replaceWith(card); else list.append(card);
   });
@@ -64,8 +66,8 @@ function table(heads, rows) {
   return element("table", row("th", heads), ...rows.map(each => row("td", each)));
 }
 
-/** @type {(node: Voter, replica?: Replica) => HTMLElement} */
-function replicaCell(node, replica) {
+/** @type {(node: Voter, replica: Replica|undefined, urgency: number) => HTMLElement} */
+function replicaCell(node, replica, urgency) {
   if (!replica) return element("td", node.online ? "" : "?");
   const {running, primary, services, connected, upToDate, resyncPercent} = replica;
   const isSyncing = resyncPercent !== undefined;
@@ -74,7 +76,10 @@ function replicaCell(node, replica) {
   const words = [state, primary && services !== "none" && services].filter(Boolean);
   const cell = element("td", !running ? "down" : primary ? "Primary" : "Secondary", element("small", words.join(", ")));
   if (isSyncing) cell.append(Object.assign(element("progress"), {max: 100, value: resyncPercent}));
-  cell.className = primary ? "primary" : state || !running ? "behind" : "";
+  // Under Pacemaker only the urgency shows that the service is down.
+  const isServing = services === "none" || services === "running";
+  cell.className = primary ? (urgency > 1 || services === "failed" ? "failed" : isServing ? "primary" : "behind")
+    : state || !running ? "behind" : "";
   cell.title = replica.trouble;
   return cell;
 }
@@ -83,7 +88,7 @@ function replicaCell(node, replica) {
 function pictureRows(nodes, {name, urgency, label, group, sentence, replicas, distantCopies}, isExplained) {
   const head = element("th", name, element("small", group && group !== name ? `${label}, with ${group}` : label));
   const rows = [element("tr", Object.assign(head, {scope: "row", title: sentence}),
-                        ...nodes.map(node => replicaCell(node, replicas.find(each => each.node === node.name))))];
+                        ...nodes.map(node => replicaCell(node, replicas.find(each => each.node === node.name), urgency)))];
   // The sentence ends with the distant copies.
   for (const text of isExplained ? [sentence] : distantCopies ?? []) {
     const why = Object.assign(element("th", text), {colSpan: nodes.length + 1});
@@ -93,12 +98,14 @@ function pictureRows(nodes, {name, urgency, label, group, sentence, replicas, di
   return rows;
 }
 
-/** @type {(cluster: Cluster|undefined, isWanted: (name: string) => boolean) => void} */
-function showPicture(cluster, isWanted) {
+/** @type {(cluster: Cluster|undefined, isWanted: (name: string) => boolean, said: Set<string>) => void} */
+function showPicture(cluster, isWanted, said) {
   const place = document.getElementById("picture");
   const rows = (cluster?.resources ?? []).filter(each => isWanted(each.name)).sort((one, other) =>
     other.urgency - one.urgency || byName(one.group || one.name, other.group || other.name)
     || (other.name === other.group) - (one.name === one.group) || byName(one.name, other.name));
+  const explained = rows.map((each, at) => each.urgency > 0 && at < SENTENCES && !said.has(each.sentence)
+    && Boolean(said.add(each.sentence)));
   const shown = JSON.stringify([cluster?.nodes, rows]);
   if (place.dataset.shown === shown) return;
   place.dataset.shown = shown;
@@ -111,7 +118,7 @@ function showPicture(cluster, isWanted) {
                          {scope: "col", className: state});
   });
   const made = element("table", element("thead", element("tr", element("td"), ...heads)),
-    element("tbody", ...rows.flatMap((each, at) => pictureRows(cluster.nodes, each, each.urgency > 0 && at < SENTENCES))));
+    element("tbody", ...rows.flatMap((each, at) => pictureRows(cluster.nodes, each, explained[at]))));
   made.style.minWidth = `${4.5 * (heads.length + 1)}rem`;
   place.append(made);
 }
@@ -157,8 +164,9 @@ function show({node, time, changes, resources, cluster}) {
   const isWanted = name => name.includes(filter.value.trim());
   filter.hidden = resources.length < FILTER_FROM && !filter.value;
   filter.oninput = () => {
-    showPicture(cluster, isWanted);
-    showResources(resources.filter(each => isWanted(each.name)));
+    const said = new Set();
+    showPicture(cluster, isWanted, said);
+    showResources(resources.filter(each => isWanted(each.name)), said);
   };
   resources.sort((one, other) => other.urgency - one.urgency);
   filter.oninput();
@@ -170,6 +178,7 @@ function show({node, time, changes, resources, cluster}) {
   say("counts", counts);
   say("time", time);
   say("lost", "");
+  document.getElementById("log").hidden = !changes.length;
   say("changes", changes.reverse().join("\n"));
   showGraph(resources.flatMap(each => each.volumes));
 }

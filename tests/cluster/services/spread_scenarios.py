@@ -14,6 +14,9 @@ from harness.runner import main, run_scenarios
 from harness.service_cluster import service_cluster
 
 PAGE = "http://127.0.0.1:9942/"
+# From now on the page reads that every service has failed.
+SHOW_FAILED = ("const real = fetch; window.fetch = async (...given) => new Response("
+               "(await (await real(...given)).text()).replace(/\"services\":\"\\w+\"/g, '\"services\":\"failed\"')); 0")
 ROWS = "[...document.querySelectorAll('#picture tbody tr:not(.why)')].map(row => row.innerText.split(/\\s+/).join(' '))"
 
 
@@ -40,8 +43,13 @@ def the_picture_has_a_column_for_each_node_and_problems_first(it):
                        f"done; drbdadm invalidate {name}")
         until(lambda: page.value(ROWS)[0].startswith(name) and page.value("document.querySelector('#picture progress')?.value"),
               "the resync is in the first row")
+        sentences = page.value("[...document.querySelectorAll('.why th, article > p:not(.volume)')]"
+                               ".map(each => each.textContent).filter(Boolean)")
+        same(sorted(sentences), sorted(set(sentences)))
         keep_image("cluster.png", page.picture())
         it.gamma.run("drbdadm", "adjust", name)
+        page.value(SHOW_FAILED)
+        until(lambda: page.value("document.querySelectorAll('#picture .failed').length") == 30, "no Primary is green")
     it.whole()
 
 
