@@ -21,10 +21,15 @@ std::string preview_text(const move_preview& what, const local_resources& resour
                  {"refusal", what.refusal},
                  {"first-stop", ""},
                  {"changes", json::array()},
+                 {"moves", json::array()},
                  {"only-copies", json::array()}};
     for (const planned_change& each : what.changes) {
         if (!is_managed_by_pacemaker(resources, supervisor, each.resource)) {
             text["changes"].push_back(each.text(name_of));
+            text["moves"].push_back({{"resource", each.resource},
+                                     {"from", name_of(each.from)},
+                                     {"to", each.to ? json(name_of(*each.to)) : json()},
+                                     {"obstacle", each.obstacle}});
             if (!each.obstacle.empty() && text["first-stop"].get<std::string>().empty()) {
                 text["first-stop"] = each.text(name_of);
             }

@@ -45,7 +45,7 @@ class Screen:
 
 def status_says(node, sentence):
     def on_a_terminal():
-        with Screen(node, "lockstep status") as screen:
+        with Screen(node, "lockstep status all") as screen:
             screen.shows("exit 0")
             return screen.text().replace("exit 0", "")
     until(lambda: sentence in on_a_terminal(), f"{node.name} says {sentence!r}", 60)

@@ -120,7 +120,7 @@ class Site:
 
     def verdict(self, resource, node=None):
         """The last line that lockstep status shows a person for the resource."""
-        shown = (node or self.beta).on_terminal("lockstep", "status", seconds=30).replace("\r", "")
+        shown = (node or self.beta).on_terminal("lockstep", "status", "all", seconds=30).replace("\r", "")
         section = re.search(rf"^{resource}:\n(?: .*\n)+", shown, re.M)
         return section[0].splitlines()[-1].strip() if section else shown
 

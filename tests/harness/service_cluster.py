@@ -100,8 +100,7 @@ class ServiceCluster(Daemons):
             raise Failed(f"not within {seconds} s: {wanted}, but {self.places()}") from late
 
     def until_safe(self):
-        """Status gives its verdicts only to a terminal."""
-        until(lambda: self.gamma.on_terminal("lockstep", "status").count("Safe: ") == len(self.names),
+        until(lambda: self.gamma.on_terminal("lockstep", "status", "all").count("Safe: ") == len(self.names),
               "all resources are safe", 60)
 
     def apply(self, node, policy):
@@ -113,7 +112,7 @@ class ServiceCluster(Daemons):
 
     def tell_all(self):
         for node in self.online():
-            for said in node.on_terminal("lockstep", "status"), node.try_run("lockstep", "log").stdout:
+            for said in node.on_terminal("lockstep", "status", "all"), node.try_run("lockstep", "log").stdout:
                 print(f"# {node.name}:", said[-9000:].replace("\n", "\n#   "))
 
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <nlohmann/json.hpp>
 
 #include "agent/daemon_client/client.hpp"
 #include "daemon/config/secrets.hpp"
@@ -30,6 +31,24 @@ std::string name_of_this_node() {
     return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
 }
 
+std::string json_of(const handlers::plan& plan, const handlers::occasion& at) {
+    using nlohmann::json;
+    const auto calls = [&at](const std::vector<handlers::step>& steps) {
+        json all = json::array();
+        for (const handlers::step& each : steps) {
+            if (const auto words = handlers::command_of(each, at); !words.empty()) {
+                all.push_back(words);
+            }
+        }
+        return all;
+    };
+    const json made = {{"calls", calls(plan.then)},
+                       {"calls-after-failure", calls(plan.otherwise)},
+                       {"addressees", plan.notify.size()},
+                       {"text", text_of(plan, at)}};
+    return made.dump(2, ' ', false, json::error_handler_t::replace) + "\n";
+}
+
 } // namespace
 
 handler_commands::handler_commands(CLI::App& program) {
@@ -42,6 +61,7 @@ handler_commands::handler_commands(CLI::App& program) {
                                  default_of(each)));
         made->callback([this, what = each.what] { given_ = what; });
         made->add_flag("--dry-run", only_show_, "print what would be done, and do nothing");
+        made->add_flag("--json", as_json_, "for programs")->needs("--dry-run");
         made->add_option("--settings", settings_file_, "lockstep.conf")->capture_default_str();
     }
 }
@@ -49,7 +69,6 @@ handler_commands::handler_commands(CLI::App& program) {
 CLI::App* handler_commands::add(CLI::App& program, std::string_view name,
                                 const std::string& about) {
     CLI::App* const made = program.add_subcommand(std::string(name), about);
-    made->group("Handlers, for drbd.conf");
     made->add_option("RESOURCE", resource_, "its name in drbd.conf")
         ->envname("DRBD_RESOURCE")
         ->required();
@@ -111,7 +130,7 @@ int handler_commands::respond(handlers::handler to) const {
                              rules.error().text()));
     }
     if (only_show_) {
-        fmt::print("{}", text_of(plan, at));
+        fmt::print("{}", as_json_ ? json_of(plan, at) : text_of(plan, at));
         return rules ? 0 : 1;
     }
     return handlers::carry_out(plan, at, node);

@@ -29,6 +29,7 @@ private:
     std::string resource_;
     std::string settings_file_ = "/etc/lockstep.conf";
     bool only_show_ = false;
+    bool as_json_ = false;
     bool is_fence_peer_ = false;
     std::optional<handlers::handler> given_;
 };

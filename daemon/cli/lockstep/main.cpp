@@ -16,6 +16,7 @@
 #include "agent/daemon_client/client.hpp"
 #include "agent/status/cluster_status.hpp"
 #include "daemon/base/process/printable.hpp"
+#include "daemon/cli/lockstep/command_help.hpp"
 #include "daemon/cli/lockstep/drain_command.hpp"
 #include "daemon/cli/lockstep/handler_commands.hpp"
 #include "daemon/cli/lockstep/move_commands.hpp"
@@ -38,6 +39,7 @@ int complain(const std::string& text) {
 
 struct client_options {
     std::uint32_t wait_s = 30;
+    std::string shown; // the resource whose status is wanted
     bool as_json = false;
     bool is_dry_run = false;
     bool is_forced = false;
@@ -55,14 +57,23 @@ std::string what_it_waits_for(const std::string& resource) {
     return said && said->code == 0 ? daemon::explanation_for_people(said->text).value_or("") : "";
 }
 
-// The answer to a move cannot say this, because older clients accept no text with a success.
-void warn_of_force(const request& move) {
-    request what;
-    what.what = verb::status;
-    if (const auto said = daemon::ask(what, explained_within); said && said->code == 0) {
-        fmt::print(stderr, "{}",
-                   daemon::forced_demotions_for_people(said->text, move.resource).value_or(""));
+// Empty if the daemon does not answer.
+std::string present_status(std::chrono::seconds limit = explained_within) {
+    const auto said = daemon::ask(request(), limit);
+    return said && said->code == 0 ? said->text : "";
+}
+
+result<std::string> text_of_answer(const request& what, const std::string& said,
+                                   const client_options& how) {
+    if (what.what == verb::status) {
+        return how.as_json
+                   ? daemon::status_for_programs(said, how.shown)
+                   : daemon::status_for_people(said, how.shown, ::isatty(STDOUT_FILENO) != 0);
     }
+    return how.as_json                  ? result<std::string>(said + "\n")
+           : what.what == verb::explain ? daemon::explanation_for_people(said)
+           : what.what == verb::history ? status::history_for_people(said)
+                                        : daemon::log_for_people(said);
 }
 
 bool is_move(verb what) {
@@ -94,6 +105,8 @@ std::string outlook_for(const request& late, std::uint32_t waited_s) {
 int run(const request& what, const client_options& how) {
     std::string why;
     std::string outlook;
+    const std::string before =
+        what.what == verb::demote ? present_status(std::chrono::seconds(1)) : "";
     const auto said = daemon::ask(what, std::chrono::seconds(how.wait_s), [&] {
         why = what.what == verb::promote ? what_it_waits_for(what.resource) : "";
         outlook = outlook_for(what, how.wait_s);
@@ -107,18 +120,20 @@ int run(const request& what, const client_options& how) {
         complain(said->text);
         return said->code;
     }
+    // The answer cannot say these things, because older clients accept no text with a success.
     if (is_move(what.what)) {
-        warn_of_force(what);
+        fmt::print(
+            stderr, "{}",
+            daemon::forced_demotions_for_people(present_status(), what.resource).value_or(""));
+    } else if (!before.empty()) {
+        fmt::print(
+            stderr, "{}",
+            daemon::idle_demotion_for_people(before, present_status(), what.resource).value_or(""));
     }
     if (said->text.empty()) {
         return 0;
     }
-    const auto text = how.as_json                  ? result<std::string>(said->text + "\n")
-                      : what.what == verb::explain ? daemon::explanation_for_people(said->text)
-                      : what.what == verb::history ? status::history_for_people(said->text)
-                      : what.what == verb::log
-                          ? daemon::log_for_people(said->text)
-                          : daemon::status_for_people(said->text, ::isatty(STDOUT_FILENO) != 0);
+    const auto text = text_of_answer(what, said->text, how);
     if (!text) {
         return complain(text.error().text());
     }
@@ -137,10 +152,7 @@ result<> check_quorum(const request& move, const client_options& how) {
         how.is_shutdown || std::getenv("SERVICE_RESULT") != nullptr) {
         return {};
     }
-    return daemon::check_quorum_without(move.node).map_error([](error why) {
-        why.remedy += ", or add --force";
-        return why;
-    });
+    return daemon::check_quorum_without(move.node);
 }
 
 // The wait for a resync and the move share one limit, of which a shutdown keeps half for the move.
@@ -150,10 +162,11 @@ int run_move(const request& what, client_options how) {
         return exit_code_of(kept);
     }
     if (how.is_dry_run) {
-        return exit_code_of(daemon::print_preview(what, limit));
+        return exit_code_of(daemon::print_preview(
+            what, limit, how.as_json ? daemon::preview_form::json : daemon::preview_form::planned));
     }
     if (what.what == verb::rebalance) {
-        const auto shown = daemon::print_preview(what, limit, true);
+        const auto shown = daemon::print_preview(what, limit, daemon::preview_form::real);
         return shown ? run(what, how) : exit_code_of(shown);
     }
     const auto began = std::chrono::steady_clock::now();
@@ -238,6 +251,7 @@ int main(int argc, char** argv) try {
     };
     const auto with_dry_run = [&](CLI::App* to) {
         to->add_flag("--dry-run", how.is_dry_run, "shows what would move, and changes nothing");
+        with_json(to)->get_option("--json")->needs("--dry-run");
         return to;
     };
     const auto with_force = [&](CLI::App* to) {
@@ -245,7 +259,8 @@ int main(int argc, char** argv) try {
                      "also if the node has the only good copy, or the quorum needs it");
         return with_dry_run(to);
     };
-    with_json(command(verb::status, "shows the cluster as this node's daemon sees it"));
+    with_json(command(verb::status, "shows the cluster as this node's daemon sees it"))
+        ->add_option("RESOURCE", how.shown, "shows the details of this one, or of 'all'");
     with_resource(
         with_json(command(verb::explain, "explains why a resource is or is not Primary here")))
         ->required();
@@ -320,7 +335,12 @@ int main(int argc, char** argv) try {
         made->callback([&setup, made] { setup = made; });
     }
     daemon::handler_commands handlers(program);
-    CLI11_PARSE(program, argc, argv);
+    daemon::group_commands(program);
+    try {
+        program.parse(argc, argv);
+    } catch (const CLI::ParseError& wrong) {
+        return daemon::report_usage(program, wrong);
+    }
     if (setup != nullptr) {
         return run_setup(*setup);
     }

@@ -28,8 +28,10 @@ struct preview {
     std::string refusal;
     std::string first_stop;
     std::vector<std::string> changes;
-    std::vector<std::string> stalled;   // resources with one good copy, and no resync
-    std::vector<std::string> resyncing; // the same with a resync: "r0 (12 %)"
+    std::vector<std::string> stalled;        // resources with one good copy, and no resync
+    std::vector<std::string> resyncing;      // the same with a resync: "r0 (12 %)"
+    std::vector<std::string> real_changes{}; // in the present tense, if the daemon gives the values
+    std::string for_programs{};
 };
 
 result<preview> ask_for_preview(request move, std::chrono::seconds limit) {
@@ -56,6 +58,18 @@ result<preview> ask_for_preview(request move, std::chrono::seconds limit) {
                 made.stalled.push_back(name);
             }
         }
+        made.real_changes = made.changes;
+        const auto moves = text.value("moves", nlohmann::json::array());
+        for (std::size_t at = 0; at < std::min(moves.size(), made.changes.size()); ++at) {
+            if (const auto& each = moves[at]; !each.at("to").is_null()) {
+                const std::string obstacle = each.at("obstacle");
+                made.real_changes[at] = fmt::format(
+                    "{} moves from {} to {}{}", each.at("resource").get<std::string>(),
+                    each.at("from").get<std::string>(), each.at("to").get<std::string>(),
+                    obstacle.empty() ? "" : ", and waits there: " + obstacle);
+            }
+        }
+        made.for_programs = text.dump(2);
         return made;
     } catch (const nlohmann::json::exception& wrong) {
         return fail(wrong.what(), "answer of lockstepd",
@@ -93,16 +107,26 @@ result<> verdict_on(const request& move, const preview& last) {
     return fail(only_copy_text(last) + (last.stalled.empty() ? ", and the resync has not ended"
                                                              : ", and no resync runs"),
                 {},
-                fmt::format("{}{}",
-                            last.stalled.empty()
-                                ? "wait for it, for example with lockstep --wait 3600"
-                                : "connect another replica and let it resync",
-                            move.what == verb::evict ? "" : "; --force stops the services anyway"));
+                last.stalled.empty() ? "wait for it, for example with lockstep --wait 3600"
+                                     : "connect another replica and let it resync");
+}
+
+std::string lines_of(const preview& seen, bool is_real) {
+    std::string lines;
+    for (const std::string& each : is_real ? seen.real_changes : seen.changes) {
+        lines += each + "\n";
+    }
+    if (seen.stalled.empty() && !seen.resyncing.empty()) {
+        return lines + only_copy_text(seen) + ", so the command would first wait for the resync\n";
+    }
+    return !lines.empty() || !seen.refusal.empty() ? lines
+           : is_real                               ? "No resource needs to move.\n"
+                                                   : "No resource would move.\n";
 }
 
 } // namespace
 
-result<> print_preview(const request& move, std::chrono::seconds limit, bool is_real) {
+result<> print_preview(const request& move, std::chrono::seconds limit, preview_form form) {
     auto asked = ask_for_preview(move, limit);
     for (const auto end = std::chrono::steady_clock::now() + resync_seen_within;
          asked && !asked->stalled.empty() && std::chrono::steady_clock::now() < end;) {
@@ -110,25 +134,15 @@ result<> print_preview(const request& move, std::chrono::seconds limit, bool is_
         asked = ask_for_preview(move, limit);
     }
     return asked.and_then([&](const preview& seen) -> result<> {
-        for (std::string each : seen.changes) {
-            constexpr std::string_view planned = " would move ";
-            if (const std::size_t at = each.find(planned); is_real && at != std::string::npos) {
-                each.replace(at, planned.size(), " moves ");
-            }
-            fmt::print("{}\n", each);
-        }
+        fmt::print("{}", form == preview_form::json ? seen.for_programs + "\n"
+                                                    : lines_of(seen, form == preview_form::real));
         std::fflush(stdout);
         if (seen.stalled.empty() && !seen.resyncing.empty()) {
-            fmt::print("{}, so the command would first wait for the resync\n",
-                       only_copy_text(seen));
             return {};
         }
         if (!seen.refusal.empty()) {
             return fail(seen.refusal);
         }
-        fmt::print("{}", !seen.changes.empty() ? ""
-                         : is_real             ? "No resource needs to move.\n"
-                                               : "No resource would move.\n");
         return seen.stalled.empty() ? result<>{} : verdict_on(move, seen);
     });
 }

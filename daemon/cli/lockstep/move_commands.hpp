@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -10,9 +11,11 @@
 
 namespace lockstep::daemon {
 
-// Prints what the request would do. An error says why it would be refused. `is_real`: the request
-// follows, so the lines say what is done.
-result<> print_preview(const request& move, std::chrono::seconds limit, bool is_real = false);
+// `real`: the request follows, so the lines say what is done.
+enum class preview_form : std::uint8_t { planned, real, json };
+
+// Prints what the request would do. An error says why it would be refused.
+result<> print_preview(const request& move, std::chrono::seconds limit, preview_form form);
 
 // The first resource that the request would stop, and why; empty if all would run afterwards.
 result<std::string> stopped_by(const request& move);

@@ -1,13 +1,17 @@
 #include "daemon/cli/lockstep/status_view.hpp"
 
+#include <algorithm>
 #include <ctime>
+#include <vector>
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "agent/config/nearest.hpp"
 #include "agent/status/cluster_status.hpp"
+#include "agent/status/overview.hpp"
 #include "agent/status/verdict.hpp"
 #include "kernel/base/local_time.hpp"
 
@@ -90,11 +94,32 @@ std::string fault_lines(const cluster_status& all, const std::string& resource) 
     return lines;
 }
 
-std::string text_of_status(const status::daemon_answer& said, bool with_verdicts) {
+bool is_selected(const std::string& name, const std::string& wanted) {
+    return wanted.empty() || wanted == "all" || name == wanted;
+}
+
+result<> check_name(const cluster_status& all, const std::string& wanted) {
+    if (is_selected({}, wanted) || all.find(wanted) != nullptr) {
+        return {};
+    }
+    std::vector<std::string_view> known;
+    for (const cluster_status::resource& each : all.resources) {
+        known.emplace_back(each.name);
+    }
+    const std::string_view meant = config::nearest(wanted, known);
+    return fail(fmt::format("the cluster has no resource '{}'", wanted), {},
+                meant.empty() ? "lockstep status lists the resources"
+                              : fmt::format("did you mean '{}'?", meant));
+}
+
+std::string text_of_status(const status::daemon_answer& said, const std::string& wanted) {
     const cluster_status& all = *said.status;
     std::string out = head(all) + fault_lines(all, "");
     out += all.watchdog.empty() ? "" : fmt::format("  {}\n", all.watchdog);
     for (const cluster_status::resource& resource : all.resources) {
+        if (!is_selected(resource.name, wanted)) {
+            continue;
+        }
         out += fmt::format("{}:\n{}", resource.name, record_line(resource));
         for (const cluster_status::replica& each : resource.replicas) {
             out += node_line(each, resource.maintenance);
@@ -108,7 +133,7 @@ std::string text_of_status(const status::daemon_answer& said, bool with_verdicts
         for (const std::string& each : resource.explanations) {
             out += fmt::format("  here: {}\n", each);
         }
-        if (with_verdicts) {
+        if (!wanted.empty()) {
             out += fmt::format("  {}\n",
                                status::verdict_of(said, resource.name, std::nullopt).sentence);
         }
@@ -147,9 +172,63 @@ result<std::string> read(std::string_view from, const auto& as_text) {
 
 } // namespace
 
-result<std::string> status_for_people(std::string_view status, bool with_sentences) {
-    return status::parse_cluster_status(status).map([with_sentences](cluster_status&& all) {
-        return text_of_status({std::move(all)}, with_sentences);
+result<std::string> status_for_people(std::string_view status, const std::string& resource,
+                                      bool is_terminal) {
+    return status::parse_cluster_status(status).and_then([&](cluster_status&& all) {
+        return check_name(all, resource).map([&] {
+            return is_terminal && resource.empty() ? status::overview_of(all)
+                                                   : text_of_status({std::move(all)}, resource);
+        });
+    });
+}
+
+result<std::string> status_for_programs(std::string_view status, const std::string& resource) {
+    auto cluster = status::parse_cluster_status(status);
+    if (!cluster) {
+        return std::string(status) + "\n"; // a script may understand a daemon that we do not
+    }
+    const status::daemon_answer said{*std::move(cluster)};
+    return check_name(*said.status, resource).and_then([&] {
+        return read(status, [&](json all) {
+            json selected = json::array();
+            for (json& each : all.at("resources")) {
+                if (const std::string name = text(each, "name"); is_selected(name, resource)) {
+                    const status::verdict its =
+                        status::verdict_of(said, name, std::nullopt, status::reader::anywhere);
+                    each["verdict"] = {{"label", its.label()},
+                                       {"safe", its.is_safe()},
+                                       {"urgency", static_cast<int>(its.how)},
+                                       {"sentence", its.sentence}};
+                    selected.push_back(std::move(each));
+                }
+            }
+            all["resources"] = std::move(selected);
+            return all.dump(-1, ' ', false, json::error_handler_t::replace) + "\n";
+        });
+    });
+}
+
+result<std::string> idle_demotion_for_people(std::string_view before, std::string_view after,
+                                             const std::string& resource) {
+    const auto earlier = status::parse_cluster_status(before);
+    return status::parse_cluster_status(after).map([&](const cluster_status& now) -> std::string {
+        const auto* const was = earlier ? earlier->find(resource) : nullptr;
+        const auto* const is = now.find(resource);
+        if (was == nullptr || is == nullptr ||
+            std::ranges::any_of(was->replicas, [&](const auto& each) {
+                return each.primary && each.node == now.self;
+            })) {
+            return {};
+        }
+        const auto primary = std::ranges::find_if(is->replicas, &cluster_status::replica::primary);
+        return fmt::format(
+            "lockstep: {} was not Primary of {}, so nothing was demoted{}\n{}", now.self, resource,
+            is->held ? "; the resource is on hold until lockstep release " + resource : "",
+            primary == is->replicas.end()
+                ? ""
+                : fmt::format("  -> the Primary is {}: run the command there, or move the resource "
+                              "with lockstep evict {}\n",
+                              primary->node, resource));
     });
 }
 

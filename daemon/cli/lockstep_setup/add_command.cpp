@@ -15,8 +15,10 @@
 #include "daemon/cli/lockstep_setup/add_copy.hpp"
 #include "daemon/cli/lockstep_setup/add_server.hpp"
 #include "daemon/cli/lockstep_setup/apply_command.hpp"
+#include "daemon/cli/lockstep_setup/json_output.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
 #include "daemon/cli/setup/commissioning.hpp"
+#include "daemon/cli/setup/present_status.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/text_file.hpp"
 
@@ -28,9 +30,7 @@ constexpr std::chrono::seconds check_shown_after{15};
 constexpr std::chrono::seconds examined_within{120};
 
 status::cluster_status present_status() {
-    return status::parse_cluster_status(
-               run_to_end({{"lockstep", "status", "--json"}, {}, {}}).output)
-        .value_or(status::cluster_status{});
+    return setup::present_status().value_or(status::cluster_status{});
 }
 
 // Empty once the lockstepd of `node` has examined the service there.
@@ -74,8 +74,11 @@ public:
     }
 
     // Until Pacemaker has the clone, doctor takes its handlers for an error.
-    result<> apply(bool is_dry_run) const {
-        return apply_files({0, is_dry_run, true, plan_.is_for_pacemaker()});
+    result<> apply(bool is_dry_run, nlohmann::json* report = nullptr) const {
+        return apply_files({.is_dry_run = is_dry_run,
+                            .is_confirmed = true,
+                            .is_forced = plan_.is_for_pacemaker(),
+                            .report = report});
     }
 
 private:
@@ -174,8 +177,11 @@ private:
         if (plan_.is_for_pacemaker()) {
             return setup::run_all({{"drbdadm", "primary", task_.resource}});
         }
+        const status::cluster_status cluster = present_status();
+        const auto* const resource = cluster.find(task_.resource);
         return setup::run_all(
-            {output_of({"drbdsetup", "status"}).find("role:Primary") != std::string::npos
+            {resource != nullptr && std::ranges::any_of(resource->replicas,
+                                                        &status::cluster_status::replica::primary)
                  ? setup::command{"lockstep", "--wait", "3600", "evict", task_.resource, "--to",
                                   host_}
                  : setup::command{"lockstep", "--wait", "300", "promote", task_.resource}});
@@ -315,6 +321,26 @@ private:
     std::set<std::string> shown_; // failures of the health checks
 };
 
+// The contents of the files are only in "text", which hides their secrets.
+nlohmann::json json_of(const add_plan& plan) {
+    const node_task& task = plan.preparation;
+    std::vector<std::string> files;
+    for (const auto& [path, content] : task.files) {
+        files.push_back(path);
+    }
+    return {{"resource", task.resource},
+            {"configured", plan.is_configured},
+            {"manager", plan.is_for_pacemaker() ? "pacemaker" : "lockstepd"},
+            {"nodes", task.nodes},
+            {"disk", task.disk},
+            {"files", files},
+            {"links", task.links},
+            {"enable", task.enabled},
+            {"disable", task.disabled},
+            {"warnings", plan.warnings},
+            {"text", plan.text()}};
+}
+
 result<> confirm_addition() {
     std::cout << "\nDo that? [y/N] " << std::flush;
     std::string line;
@@ -331,8 +357,14 @@ result<> add_service(const add_options& how, const std::string& host) {
     if (::geteuid() != 0) {
         return fail("only root can add a service", {}, "run it as root");
     }
-    return plan_addition(how, host).and_then([&](const add_plan& plan) {
+    return plan_addition(how, host).and_then([&](const add_plan& plan) -> result<> {
         addition work(plan, host);
+        if (how.as_json) {
+            nlohmann::json report = json_of(plan);
+            result<> checked = work.apply(true, &report["apply"]);
+            print_json(report);
+            return checked;
+        }
         std::cout << plan.text() << std::endl;
         return work.apply(true)
             .and_then([&] {

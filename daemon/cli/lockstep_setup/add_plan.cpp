@@ -20,6 +20,7 @@
 #include "daemon/cli/setup/interview.hpp"
 #include "daemon/cli/setup/network.hpp"
 #include "daemon/cli/setup/plan.hpp"
+#include "daemon/cli/setup/present_status.hpp"
 #include "daemon/cli/transfer/data_links.hpp"
 #include "daemon/cli/transfer/file_tree.hpp"
 #include "daemon/config/resource_policy.hpp"
@@ -91,8 +92,7 @@ private:
     node_task& task() { return made_.preparation; }
 
     result<> read_cluster() {
-        auto said = status::parse_cluster_status(
-            run_to_end({{"lockstep", "status", "--json"}, {}, {}}).output);
+        auto said = setup::present_status();
         if (!said || !said->majority) {
             return fail("lockstepd does not run with a majority, and it carries the work to the "
                         "other nodes",

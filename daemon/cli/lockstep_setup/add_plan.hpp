@@ -19,6 +19,7 @@ struct add_options {
     std::string interface;
     std::string directory;
     bool is_dry_run = false;
+    bool as_json = false; // of a dry run
     bool is_confirmed = false;
     bool uses_copy = false; // the files that the resource holds replace those of this node
 };

@@ -16,6 +16,7 @@
 
 #include "agent/daemon_client/client.hpp"
 #include "daemon/base/process/printable.hpp"
+#include "daemon/cli/lockstep_setup/json_output.hpp"
 #include "daemon/cli/lockstep_setup/service_wait.hpp"
 #include "daemon/cli/lockstep_setup/version_text.hpp"
 #include "daemon/cli/setup/interview.hpp"
@@ -132,6 +133,17 @@ public:
         }
     }
 
+    json for_programs() const {
+        json made = {{"moves", all_.at("moves")}, {"offline", all_.at("offline")}};
+        for (const char* const kind : {"difference", "actions", "warnings", "errors", "refusals"}) {
+            json& list = made[kind] = json::array();
+            for (const auto& [text, nodes] : grouped(kind)) {
+                list.push_back({{"nodes", nodes}, {"text", text}});
+            }
+        }
+        return made;
+    }
+
     bool has(const char* kind) const { return !grouped(kind).empty(); }
 
 private:
@@ -205,13 +217,21 @@ result<> check_and_apply(const apply_options& how, const applied_state& state,
         return tl::unexpected(checked.error());
     }
     const findings found(*checked, how.may_shrink);
-    found.print();
-    if (found.has("refusals") || (found.has("errors") && !how.is_forced)) {
-        return fail("nothing was applied, because of the errors above", {},
-                    found.has("refusals") ? "correct them" : "correct them, or add --force");
+    const bool is_refused = found.has("refusals") || (found.has("errors") && !how.is_forced);
+    const bool is_applied = !state.history.empty() &&
+                            state.history.front().files == version.files &&
+                            !found.has("difference") && !found.has("actions");
+    if (how.report != nullptr) {
+        *how.report = found.for_programs();
+        how.report->update(
+            {{"version", version.number}, {"refused", is_refused}, {"changes", !is_applied}});
+    } else {
+        found.print();
     }
-    if (!state.history.empty() && state.history.front().files == version.files &&
-        !found.has("difference") && !found.has("actions")) {
+    if (is_refused) {
+        return fail("nothing was applied, because of the errors above", {}, "correct them");
+    }
+    if (is_applied && how.report == nullptr) {
         fmt::print("The nodes have these files already, as version {}.\n", version.number - 1);
         return {};
     }
@@ -241,6 +261,20 @@ void list_versions(const applied_state& state) {
     }
     fmt::print("{}",
                history.empty() ? "This node has no version: lockstep apply creates one.\n" : "");
+}
+
+json versions_for_programs(const std::vector<apply::version>& history) {
+    json all = json::array();
+    for (std::size_t at = history.size(); at-- > 0;) {
+        const apply::version& each = history[at];
+        const apply::file_set before =
+            at + 1 < history.size() ? history[at + 1].files : apply::file_set{};
+        all.push_back({{"version", each.number},
+                       {"time", each.time},
+                       {"node", each.node},
+                       {"changed", apply::differing_paths(before, each.files)}});
+    }
+    return all;
 }
 
 // The daemons of other nodes may have another version.
@@ -273,8 +307,12 @@ result<> apply_files(const apply_options& how) {
     });
 }
 
-result<> show_versions(const std::vector<std::uint64_t>& numbers) {
-    return with_state([&numbers](const applied_state& state) -> result<> {
+result<> show_versions(const std::vector<std::uint64_t>& numbers, bool as_json) {
+    return with_state([&](const applied_state& state) -> result<> {
+        if (numbers.empty() && as_json) {
+            print_json(versions_for_programs(state.history));
+            return {};
+        }
         if (numbers.empty()) {
             list_versions(state);
             return {};
@@ -284,7 +322,12 @@ result<> show_versions(const std::vector<std::uint64_t>& numbers) {
                                                 : state.files_of(numbers[0] - 1);
         return state.files_of(numbers.back()).and_then([&](const apply::file_set& after) {
             return before.map([&](const apply::file_set& files) {
-                fmt::print("{}", difference_text(files, after));
+                if (as_json) {
+                    print_json({{"changed", apply::differing_paths(files, after)},
+                                {"difference", difference_text(files, after)}});
+                } else {
+                    fmt::print("{}", difference_text(files, after));
+                }
             });
         });
     });

@@ -27,6 +27,7 @@
 #include "daemon/cli/lockstep_setup/add_server.hpp"
 #include "daemon/cli/lockstep_setup/apply_command.hpp"
 #include "daemon/cli/lockstep_setup/apply_here.hpp"
+#include "daemon/cli/lockstep_setup/json_output.hpp"
 #include "daemon/cli/lockstep_setup/new_addresses.hpp"
 #include "daemon/cli/lockstep_setup/setup_command.hpp"
 #include "daemon/cli/lockstep_setup/this_pacemaker.hpp"
@@ -59,6 +60,7 @@ void add_setup(CLI::App& program, daemon::setup_options& into) {
     }
     made->add_flag("--yes", into.yes, "Asks no questions and uses the defaults");
     made->add_flag("--dry-run", into.dry_run, "Shows the plan, and ends");
+    made->add_flag("--json", into.as_json, "for programs")->needs("--dry-run");
 }
 
 void add_addition(CLI::App& program, daemon::add_options& into) {
@@ -75,6 +77,7 @@ void add_addition(CLI::App& program, daemon::add_options& into) {
                    "serves the files that the resource holds already");
     made->add_flag("--yes", into.is_confirmed, "does not ask");
     made->add_flag("--dry-run", into.is_dry_run, "shows the plan, and changes nothing");
+    made->add_flag("--json", into.as_json, "for programs")->needs("--dry-run");
 }
 
 // --- apply ---
@@ -83,20 +86,33 @@ struct apply_arguments {
     daemon::apply_options apply;
     std::vector<std::uint64_t> versions;
     daemon::apply_here_options here;
+    bool as_json = false;
 };
+
+std::string check_version_number(const std::string& word) {
+    const bool is_number = CLI::PositiveNumber(word).empty();
+    return is_number
+               ? ""
+               : fmt::format("'{}' is not the number of a version. lockstep versions lists them; "
+                             "lockstep apply without a number installs this node's files.",
+                             daemon::printable_line(word));
+}
 
 void add_apply(CLI::App& program, apply_arguments& into) {
     CLI::App* const apply = program.add_subcommand(
         "apply", "checks this node's configuration files, and installs them on all nodes");
     apply->add_option("VERSION", into.apply.version, "applies this earlier version instead")
-        ->check(CLI::PositiveNumber);
+        ->check(check_version_number);
     apply->add_flag("--dry-run", into.apply.is_dry_run, "shows the plan, and changes nothing");
+    apply->add_flag("--json", into.as_json, "for programs")->needs("--dry-run");
     apply->add_flag("--yes", into.apply.is_confirmed, "does not ask");
     apply->add_flag("--force", into.apply.is_forced, "also if the checks find errors");
     apply->add_flag("--allow-shrink", into.apply.may_shrink, "also if a device becomes smaller");
-    program.add_subcommand("versions", "lists or compares the applied versions of these files")
-        ->add_option("VERSION", into.versions, "shows the change of one, or compares two")
-        ->check(CLI::PositiveNumber)
+    CLI::App* const versions =
+        program.add_subcommand("versions", "lists or compares the applied versions of these files");
+    versions->add_flag("--json", into.as_json, "for programs");
+    versions->add_option("VERSION", into.versions, "shows the change of one, or compares two")
+        ->check(check_version_number)
         ->expected(0, 2);
     CLI::App* const here = program.add_subcommand("apply-here", "for lockstepd")->group("");
     here->add_option("ACTION", into.here.action)
@@ -115,8 +131,15 @@ int run_apply(const CLI::App& program, const apply_arguments& given) {
         fmt::print(stderr, "{}", done ? "" : done.error().text() + "\n");
         return done ? 0 : 1;
     }
-    const result<> done = program.got_subcommand("apply") ? daemon::apply_files(given.apply)
-                                                          : daemon::show_versions(given.versions);
+    nlohmann::json report;
+    daemon::apply_options how = given.apply;
+    how.report = given.as_json ? &report : nullptr;
+    const result<> done = program.got_subcommand("apply")
+                              ? daemon::apply_files(how)
+                              : daemon::show_versions(given.versions, given.as_json);
+    if (!report.is_null()) {
+        daemon::print_json(report);
+    }
     std::fflush(stdout);
     return done ? 0 : complain(done.error());
 }

@@ -6,6 +6,7 @@
 
 #include "daemon/cli/doctor/checks.hpp"
 #include "daemon/cli/doctor/report.hpp"
+#include "daemon/cli/lockstep_setup/json_output.hpp"
 #include "daemon/cli/lockstep_setup/this_setup.hpp"
 #include "daemon/cli/setup/commissioning.hpp"
 #include "daemon/cli/setup/interview.hpp"
@@ -27,6 +28,18 @@ result<setup::plan> planned(const setup::answers& wanted, const setup::survey& h
     return disk.map([&](setup::disk_content content) {
         return setup::plan_for(wanted, here, *files, content);
     });
+}
+
+nlohmann::json json_of(const setup::plan& what, const setup::answers& wanted) {
+    std::vector<std::string> files;
+    for (const setup::planned_file& each : what.files) {
+        files.push_back(each.path);
+    }
+    return {{"resource", wanted.resource},
+            {"files", files},
+            {"key-commands", what.key_commands},
+            {"commands", what.commands},
+            {"text", setup::text_of(what, wanted)}};
 }
 
 result<> consult_doctor(const setup::answers& wanted, const std::string& host) {
@@ -71,15 +84,18 @@ result<> set_up(setup_options how, const std::string& host) {
     if (::geteuid() != 0) {
         return fail("only root can look at disks, and set them up");
     }
-    const bool asks = !how.yes && ::isatty(STDIN_FILENO) != 0;
+    const bool asks = !how.yes && !how.as_json && ::isatty(STDIN_FILENO) != 0;
     doctor::findings not_yet;
     const setup::survey here = setup::survey_of(read_setup(host, {}, not_yet));
-    const auto what =
-        setup::interview(how.given, here, asks ? &std::cin : nullptr, std::cout).and_then([&] {
-            return planned(how.given, here);
-        });
+    const auto what = setup::interview(how.given, here, asks ? &std::cin : nullptr,
+                                       how.as_json ? std::cerr : std::cout)
+                          .and_then([&] { return planned(how.given, here); });
     if (!what) {
         return tl::unexpected(what.error());
+    }
+    if (how.as_json) {
+        print_json(json_of(*what, how.given));
+        return {};
     }
     std::cout << setup::text_of(*what, how.given) << std::flush;
     if (how.dry_run) {

@@ -12,6 +12,7 @@ struct setup_options {
     setup::answers given;
     bool yes = false;
     bool dry_run = false;
+    bool as_json = false; // of a dry run
 };
 
 result<> set_up(setup_options how, const std::string& host);

@@ -20,6 +20,7 @@
 #include "agent/status/cluster_status.hpp"
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/base/process/shell.hpp"
+#include "daemon/cli/setup/present_status.hpp"
 #include "daemon/config/secrets.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/text_file.hpp"
@@ -63,14 +64,13 @@ void wait_for(const std::string& what, const auto& is_there) {
 }
 
 status::cluster_status cluster_now() {
-    return status::parse_cluster_status(output_of({"lockstep", "status", "--json"}))
-        .value_or(status::cluster_status());
+    return present_status().value_or(status::cluster_status());
 }
 
 // Empty: all are there.
 std::string missing_daemons(const answers& wanted, const std::string& host) {
-    const auto status =
-        nlohmann::json::parse(output_of({"lockstep", "status", "--json"}), nullptr, false);
+    const auto said = daemon::ask(daemon::request(), std::chrono::seconds(30));
+    const auto status = nlohmann::json::parse(said ? said->text : "", nullptr, false);
     if (!status.contains("members") || status["members"].empty()) {
         return "corosync or lockstepd does not run on this node, " + host;
     }

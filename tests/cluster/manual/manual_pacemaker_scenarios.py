@@ -38,9 +38,9 @@ def until_status_says(reader, sentence):
     """The page shows the voter's view, since a node calls itself "this node"."""
     voter = reader.cluster.nodes[2]
     try:
-        until(lambda: sentence in in_one_line(voter.on_terminal("lockstep", "status")), sentence, 90)
+        until(lambda: sentence in in_one_line(voter.on_terminal("lockstep", "status", "all")), sentence, 90)
     except Failed as late:
-        raise Failed(f"{late}\n{voter.on_terminal('lockstep', 'status')}") from late
+        raise Failed(f"{late}\n{voter.on_terminal('lockstep', 'status', 'all')}") from late
 
 
 def until_served_by(reader, node):

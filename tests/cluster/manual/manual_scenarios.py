@@ -140,7 +140,7 @@ def a_node_is_replaced(reader):
     beta.shell("blkdiscard --force --zeroout /dev/sdb1; rm -rf /var/lib/lockstepd/* /var/lib/drbd/* /var/lib/corosync/*")
     reader.types(blocks("doc/failover.md", "Replace a node", "sh")[0])
     reader.in_sync()
-    until(lambda: "Safe: " in alpha.on_terminal("lockstep", "status"), "status says Safe", 60)
+    until(lambda: "Safe: " in alpha.on_terminal("lockstep", "status", "all"), "status says Safe", 60)
     alpha.run("lockstep", "evict", "r0")
     served_by(reader, beta)
     expect(beta.run("cat", "/srv/data/file") == "precious\n", "the new node has the data")

@@ -80,7 +80,7 @@ def run():
         ], it, is_story=True)
         if failed:
             for node in cluster.nodes:
-                print(f"# {node.name}:", node.is_up and node.on_terminal("lockstep", "status").replace("\n", "\n#   "))
+                print(f"# {node.name}:", node.is_up and node.on_terminal("lockstep", "status", "all").replace("\n", "\n#   "))
             it.tell_all()
         return 1 if failed else 0
 

@@ -3,6 +3,7 @@
     add_scenarios.py STAGE [pacemaker]    prints TAP
 """
 
+import json
 import re
 import sys
 
@@ -50,6 +51,8 @@ def a_dry_run_shows_the_plan_and_changes_nothing(it):
     before = it.beta.shell(STATE)
     has(it.beta.run(*ADD, "--dry-run"), "On beta, alpha:", "listen 10.78.0.100", "Copy /var/lib/notes",
         "address 10.78.0.100/24 eth0;")
+    planned = json.loads(it.beta.run(*ADD, "--dry-run", "--json"))
+    same((planned["nodes"], planned["links"], planned["apply"]["refused"]), (["beta", "alpha"], ["/var/lib/notes"], False))
     refused(it.beta, *ADD, saying="add --yes")
     same(it.beta.shell(STATE), before)
 

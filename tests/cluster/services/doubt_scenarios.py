@@ -6,7 +6,7 @@
 import re
 import sys
 
-from harness.checks import expect, has, until
+from harness.checks import expect, has, same, until
 from harness.corosync import Lines
 from harness.inline_programs import WITHOUT_IO_URING
 from harness.runner import main, run_scenarios
@@ -24,13 +24,14 @@ RESOURCE = """resource {name} {{
     }}
 }}
 """
-POLICY = "common { promotion self; }\n" + "".join(RESOURCE.format(name=name, rules=rules) for name, rules in (
+HEAD = 'common { promotion self; }\nhandlers { notify command "cat >>/run/mail"; }\n'
+POLICY = HEAD + "".join(RESOURCE.format(name=name, rules=rules) for name, rules in (
     ("db", "prefer alpha beta;"), ("app", "with db;"), ("web", "after app; prefer gamma;")))
 DOUBT = "on alpha, command db could not be started, and has not run there since."
 
 
 def verdicts(it):
-    said = it.gamma.on_terminal("lockstep", "status")
+    said = it.gamma.on_terminal("lockstep", "status", "all")
     return dict(zip(sorted(it.names), re.findall(r"^  (The service .*?)\s*$", said, re.MULTILINE)))
 
 
@@ -53,6 +54,17 @@ def a_resource_is_no_safer_than_those_that_it_needs(it):
     for name in it.names:
         until_verdict(it, name, f"Not safe: {DOUBT}")
     has(verdicts(it)["web"], "It needs resource db", "lockstep evict db --to alpha")
+
+
+def the_failure_is_notified_once_and_listed_once(it):
+    def mail():
+        return "".join(node.try_run("cat", "/run/mail").stdout for node in it.nodes)
+    until(lambda: "resource db: moved" in mail(), "the notification of the move")
+    same(len(re.findall(r"^resource db: .*has failed", mail(), re.MULTILINE)), 1)
+    expect("this node" not in mail(), mail())
+    overview = it.alpha.on_terminal("lockstep", "status")
+    same(overview.count(DOUBT), 1)
+    has(overview, "lockstep evict db --to alpha")
 
 
 def neither_apply_nor_a_restart_of_the_daemon_ends_the_doubt(it):
@@ -94,6 +106,7 @@ def run():
     with service_cluster("doubt", sys.argv[1], ["db", "app", "web"], 8 << 20) as it:
         failed = run_scenarios([
             a_resource_is_no_safer_than_those_that_it_needs,
+            the_failure_is_notified_once_and_listed_once,
             neither_apply_nor_a_restart_of_the_daemon_ends_the_doubt,
             the_move_that_the_verdict_names_ends_it,
             status_warns_if_no_engine_could_start_again,

@@ -49,7 +49,7 @@ def declare(it, more=""):
 
 def verdict(it):
     """As another node than the Primary gives it."""
-    return " ".join(it.gamma.on_terminal("lockstep", "status").split())
+    return " ".join(it.gamma.on_terminal("lockstep", "status", "all").split())
 
 
 def says(it, *parts):

@@ -4,6 +4,7 @@ stays apart from them: their moves, their notifications, and the commands for th
     relation_scenarios.py STAGE     prints TAP
 """
 
+import json
 import re
 import sys
 
@@ -87,6 +88,38 @@ def they_start_in_order_where_the_relations_allow(it):
     it.run_on(db="alpha", app="alpha", web="beta")
     same(events(it), ["start db alpha", "start app alpha", "start web beta"])
     has(it.gamma.run("lockstep", "explain", "app"), "group of db")
+    it.until_safe()
+
+
+def status_has_a_row_for_each_resource(it):
+    same([" ".join(line.split()) for line in it.beta.on_terminal("lockstep", "status").splitlines()[:6]],
+         ["beta: 3 of 3 nodes online; resources: 3 safe", "", "RESOURCE PRIMARY SERVICE REPLICAS RELATIONS VERDICT",
+          "app alpha running alpha, beta, gamma with db safe", "db alpha running alpha, beta, gamma - safe",
+          "web beta running alpha, beta, gamma after app safe"])
+    details = it.beta.run("lockstep", "status", "web")
+    has(details, "beta: Primary, UpToDate", "Safe: if this node died now")
+    expect("db:" not in details, details)
+    has(it.beta.run("lockstep", "status"), "beta: a majority is here", "db:\n  primary: alpha")
+    refused(it.beta, "lockstep", "status", "wbe", saying="did you mean 'web'?")
+
+
+def programs_get_json(it):
+    def answer(*words):
+        return json.loads(it.alpha.run("lockstep", *words, "--json"))
+    same([(each["name"], each["verdict"]["label"]) for each in answer("status", "db")["resources"]], [("db", "safe")])
+    expect({"resource": "db", "from": "alpha", "to": "gamma", "obstacle": ""} in answer("standby", "--dry-run")["moves"],
+           "the move of db is missing")
+    same([(each["version"], each["node"]) for each in answer("versions")], [(1, "beta")])
+    expect("/etc/lockstep.conf" in answer("versions", "1")["changed"], "lockstep.conf is missing")
+    planned = answer("apply", "--dry-run")
+    same((planned["changes"], planned["refused"], planned["errors"]), (False, False, []))
+
+
+def a_demotion_of_a_secondary_says_what_it_did(it):
+    done = it.gamma.try_run("sh", "-c", "lockstep demote web 2>&1")
+    same(done.returncode, 0)
+    has(done.stdout, "gamma was not Primary of web, so nothing was demoted", "the Primary is beta")
+    it.gamma.run("lockstep", "release", "web")
     it.until_safe()
 
 
@@ -227,6 +260,9 @@ def run():
             put_agent(node)
         failed = run_scenarios([
             they_start_in_order_where_the_relations_allow,
+            status_has_a_row_for_each_resource,
+            programs_get_json,
+            a_demotion_of_a_secondary_says_what_it_did,
             the_health_check_passes_only_where_the_service_runs,
             a_dry_run_tells_what_would_move,
             a_group_moves_as_a_whole_and_stops_in_reverse,

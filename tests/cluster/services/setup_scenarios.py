@@ -5,6 +5,7 @@ no systemd, so the test starts their daemons; tests/machine has it with units.
 """
 
 import contextlib
+import json
 import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -92,6 +93,7 @@ def what_is_in_the_way_is_named_and_nothing_is_changed():
 
         yes = [*SCRIPTED, "--yes"]
         ended(alpha.try_run(*SCRIPTED, "--dry-run"), 0, "Write /etc/drbd.d/r0.res", "drbdadm create-md r0")
+        expect("/etc/drbd.d/r0.res" in json.loads(alpha.run(*SCRIPTED, "--dry-run", "--json"))["files"], "no plan in JSON")
         refused(alpha, SCRIPTED, "Write /etc/drbd.d/r0.res", "it needs --yes")
         refused(alpha, ["lockstep", "setup", "--yes"], "--first")
         refused(alpha, [*yes, "--resource", '../x"; }'], "--resource", "letters and digits")
@@ -175,10 +177,10 @@ def a_trio_by_a_script_does_what_its_status_promises():
         for each in runs:
             each.result()
         expect(alpha.run("cat", "/etc/corosync/corosync.conf.example") == example, "the example is lost")
-        keep_text("monitoring.md", "status",
-                  status_says(alpha, "Safe: if this node died now, beta would take over by itself."))
+        status_says(alpha, "Safe: if this node died now, beta would take over by itself.")
+        keep_text("monitoring.md", "status", alpha.on_terminal("lockstep", "status"))
         status_says(gamma, "Safe: if alpha died now, beta would take over by itself.")
-        expect("Safe" not in alpha.shell("lockstep status && lockstep status --json"), "a program gets the sentence")
+        expect("Safe" not in alpha.shell("lockstep status"), "the text in a pipe has changed")
         ended(beta.try_run("lockstep-exporter", "--once"), 0, 'lockstep_cluster_resource_safe{name="r0"} 1')
         alpha.power_off()
         status_says(beta, "Not safe: if this node died now, no online node would have current data.")

@@ -103,7 +103,7 @@ class Nodes:
     def until_safe(self):
         """Returns the node that runs db. The steps are counted from here."""
         def primary():
-            said = self.beta.on_terminal("lockstep", "status")
+            said = self.beta.on_terminal("lockstep", "status", "all")
             return said.count("Safe:") >= len(self.hosts) and next(
                 (each for each in self.nodes if self.runs(each, "db")), None)
         found = until(primary, "all resources are safe", 60, 0.5)
@@ -138,7 +138,7 @@ class Nodes:
     def tell_all(self):
         for node in self.nodes:
             if node.is_up:
-                for said in (node.on_terminal("lockstep", "status"), node.try_run("lockstep", "log").stdout,
+                for said in (node.on_terminal("lockstep", "status", "all"), node.try_run("lockstep", "log").stdout,
                              node.try_run("crm_mon", "-1rf").stdout if self.has_pacemaker else ""):
                     print(f"# {node.name}:", said[-7000:].replace("\n", "\n#   "))
 

@@ -127,8 +127,8 @@ class MatrixNode(CorosyncNode):
         return json.loads(text) if text.startswith("{") else {}
 
     def status_on_terminal(self):
-        """Only there does it end with the sentence "Safe" or "Not safe"."""
-        return self.on_terminal("lockstep", "status")
+        """The details, which end with the sentence "Safe" or "Not safe"."""
+        return self.on_terminal("lockstep", "status", "all")
 
     def says_safe(self):
         return "Safe: " in self.status_on_terminal()

@@ -26,7 +26,7 @@ resource r0 {
 """
 OFFERED = [(("ev",), ["evict"]), (("--wait", "5", "evi"), ["evict"]), (("evict", ""), ["r0"]),
            (("evict", "--t"), ["--to"]), (("explain", "r"), ["r0"]), (("--w",), ["--wait"]),
-           (("standby", ""), [])]
+           (("standby", ""), []), (("status", ""), ["r0"]), (("evict", "r0", "--to", ""), []), (("may-",), [])]
 
 
 def main():

@@ -112,8 +112,8 @@ class Programs:
 
     def lockstep_commands(self):
         """Each with its options; those of the program are those of ''."""
-        usage = said(self.given.lockstep, "--help")
-        verbs = re.findall(r"^  ([a-z-]+) ", usage.split("Subcommands:")[1], re.M)
+        usage = said(self.given.lockstep, "--help-all")
+        verbs = re.findall(r"^  ([a-z-]+) ", usage.split("See the state:")[1], re.M)
         return {"": self.options_of(usage),
                 **{verb: self.options_of(said(self.given.setup if verb in SETUP_VERBS
                                               else self.given.lockstep, verb, "--help"))
