@@ -99,6 +99,14 @@ PARSERS_WITHIN = {
 }
 WITH_THREADS = ("daemon/base/loop/background_call.cpp", "kernel/host/worker_thread.cpp")
 THREADS = re.compile(r"std::(j?thread|async|mutex)\b|pthread_create")
+# A program decides by values. Only people read the fields that hold a sentence.
+SENTENCE = (r"(?:(?:\.|->)(?:text|what|detail|summary|problem|remedy|refusal|obstacle)"
+            r"|\b(?:trouble|sentence|why))(?:\(\))?")
+READS_SENTENCE = re.compile(
+    SENTENCE + r'(?:\.(?:starts_with|ends_with|contains|r?find|compare)\(\s*"|\s*[!=]=\s*")')
+# They read what daemons of release 0.3.0 send.
+CODECS_OF_SENTENCES = ("daemon/arbiter/codec.cpp", "daemon/supervision/messages.cpp",
+                       "agent/status/cluster_status.cpp")
 # Scripts are longer than code and may hold tables; generated texts are none of ours.
 TEXT_ENDINGS = (".py", ".sh", ".txt", ".cmake", ".md", ".in") + CODE
 
@@ -187,6 +195,12 @@ def check_threads(path, lines):
             wrong(path, number, f"a thread outside {' and '.join(WITH_THREADS)}")
 
 
+def check_sentences(path, lines):
+    text = "".join(lines)
+    for found in READS_SENTENCE.finditer(text):
+        wrong(path, text.count("\n", 0, found.start()) + 1, "a sentence is compared or searched: add a value for it")
+
+
 def main():
     os.chdir(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
     files = subprocess.run(["git", "ls-files"], stdout=subprocess.PIPE, text=True,
@@ -205,6 +219,8 @@ def main():
             check_code(path, lines)
             if not path.startswith("tests/") and path not in WITH_THREADS:
                 check_threads(path, lines)
+            if path.startswith(("daemon/", "agent/status/")) and path not in CODECS_OF_SENTENCES:
+                check_sentences(path, lines)
         if base == "ChangeLog":
             check_changelog(path, lines)
     check_fuzzers(files)
