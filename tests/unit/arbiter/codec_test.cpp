@@ -79,7 +79,15 @@ void every_message_reads_as_it_was_written(void**) {
         outdate_answer{"data", {42, 2}},
         outdate_answer{"data", {42, 2}, false},
         report{true,
-               {{"data", true, true, true, true, true, 7, report::service_state::failed, "why"},
+               {{"data",
+                 true,
+                 true,
+                 true,
+                 true,
+                 true,
+                 7,
+                 report::service_state::failed,
+                 {trouble::kind::other, {}, "why"}},
                 {"other", false, false, false, false, false, 0, {}, {}}}},
     };
     for (const message& each : all) {

@@ -188,7 +188,9 @@ void world::obey(node_id node) {
     its.commands.pop_front();
     switch (what) {
     case engine_command::isolate_primary:
-        std::abort(); // only a mesh gives that order
+    case engine_command::demote:
+    case engine_command::adjust:
+        std::abort(); // the arbiter of a pair gives none of these
     case engine_command::drop_link:
         its.barred = its.running;
         its.unsaid = true;
