@@ -59,7 +59,7 @@ def a_resource_is_no_safer_than_those_that_it_needs(it):
 def the_failure_is_notified_once_and_listed_once(it):
     def mail():
         return "".join(node.try_run("cat", "/run/mail").stdout for node in it.nodes)
-    until(lambda: "resource db: moved" in mail(), "the notification of the move")
+    until(lambda: "resource db: moved" in mail() and "has failed on" in mail(), "both notifications")
     same(len(re.findall(r"^resource db: .*has failed", mail(), re.MULTILINE)), 1)
     expect("this node" not in mail(), mail())
     overview = it.alpha.on_terminal("lockstep", "status")
