@@ -267,6 +267,11 @@ trouble released_trouble(std::string text) {
             return {what, {}, {}, made.forced};
         }
     }
+    constexpr std::string_view not_started = " could not be started: ";
+    if (const std::size_t at = text.find(not_started); at != std::string::npos) {
+        return {trouble::kind::start_failed, text.substr(0, at),
+                text.substr(at + not_started.size()), made.forced};
+    }
     made.what = text.empty() ? trouble::kind::none : trouble::kind::other;
     made.detail = std::move(text);
     return made;
@@ -295,9 +300,11 @@ void trouble_fields(reader& from, trouble& value, std::uint8_t format) {
     from.number(forced);
     from.text(value.subject, reason_bytes_max);
     from.text(value.detail, reason_bytes_max);
-    value.what = static_cast<trouble::kind>(what);
+    // A later version may have more kinds.
+    value.what = static_cast<trouble::kind>(what) > last_trouble ? trouble::kind::other
+                                                                 : static_cast<trouble::kind>(what);
     value.forced = static_cast<trouble::force>(forced);
-    if (value.what > last_trouble || value.forced > trouble::force::without_sync) {
+    if (value.forced > trouble::force::without_sync) {
         from.refuse();
     }
 }

@@ -9,7 +9,8 @@
 namespace lockstep::arbiter {
 
 struct trouble {
-    // These numbers are sent. Add new ones at the end.
+    // These numbers are sent. A new kind goes at the end, moves `last_trouble`, and gets a wording
+    // in trouble.cpp. An older daemon takes it for `other`, and shows its `detail`.
     enum class kind : std::uint8_t {
         none,
         other, // a probe's finding, or a sentence of an older daemon; `detail` is the whole text

@@ -153,9 +153,8 @@ void node_core::follow_maintenance(const std::string& resource) {
 }
 
 void node_core::take(const events::corosync_changed& what) {
-    node_set lost = health_.corosync().nodes;
-    lost.erase_if(
-        [&what](node_id each) { return what.nodes.empty() || what.nodes.contains(each); });
+    node_set lost = what.nodes.empty() ? node_set{} : std::exchange(last_in_corosync_, what.nodes);
+    lost.erase_if([&what](node_id each) { return what.nodes.contains(each); });
     health_.corosync_changed(what);
     node_.arbiter.corosync_counted(what.is_quorate, what.nodes.size() == 1);
     resources_.lost(lost);

@@ -3,8 +3,8 @@
 // lockstepd and the simulator are the two hosts.
 //
 //   node_core ── request_router   the commands of administrators and of the engines' handlers
-//             ── cluster_health   the findings of all nodes' probes
 //             ── node_notes       the history, maintenance
+//             ── cluster_health   the findings of all nodes' probes
 //             ── local_resources  each resource's state: whether this node should be Primary
 //             ── arbiter          the record of the majority: whether this node may be Primary
 //
@@ -98,6 +98,7 @@ private:
 
     // The arbiter must not be called before it has returned, so its news wait here until then.
     std::deque<std::function<void()>> after_arbiter_;
+    node_set last_in_corosync_; // it outlasts a restart of corosync
     std::int64_t unix_ms_ = 0;
     arbiter::instant arbiter_due_ = arbiter::never;
     arbiter::instant store_again_at_ = arbiter::never;

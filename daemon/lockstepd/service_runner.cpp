@@ -46,9 +46,7 @@ void service_runner::replace(const std::string& resource, const service_steps& s
     services::service_chain::hooks calls;
     calls.running = [this, resource] { report_later(resource, chain_state::running); };
     calls.stopped = [this, resource] { report_later(resource, chain_state::stopped); };
-    calls.failed = [this, resource](const auto& /*how*/) {
-        report_later(resource, chain_state::failed);
-    };
+    calls.failed = [this, resource](const auto& how) { report_later(resource, {}, how); };
     calls.moved = [this, resource] { report_later(resource); };
     calls.said = [resource](const std::string& line) {
         log_notice(fmt::format("resource {}: {}", resource, line));
@@ -58,12 +56,14 @@ void service_runner::replace(const std::string& resource, const service_steps& s
 }
 
 // The core may answer by replacing the chain, which must have returned by then. The facts are read
-// last, so that they never predate an order.
-void service_runner::report_later(const std::string& resource, std::optional<chain_state> end) {
-    env_.deferred.add([this, resource, end] {
+// last, so that they never predate an order. A failure counts even if an order has followed it.
+void service_runner::report_later(const std::string& resource, std::optional<chain_state> end,
+                                  std::optional<services::chain_failure> failure) {
+    env_.deferred.add([this, resource, end, failure = std::move(failure)] {
         if (const auto found = all_.find(resource); found != all_.end()) {
-            const services::chain_facts now = found->second.chain->facts();
-            env_.post(events::services_reported{resource, now, now.state == end});
+            services::chain_facts now = found->second.chain->facts();
+            now.failure = failure;
+            env_.post(events::services_reported{resource, now, failure || now.state == end});
         }
     });
 }

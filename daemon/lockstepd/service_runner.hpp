@@ -27,7 +27,8 @@ private:
     };
 
     void replace(const std::string& resource, const service_steps& steps);
-    void report_later(const std::string& resource, std::optional<services::chain_state> end = {});
+    void report_later(const std::string& resource, std::optional<services::chain_state> end = {},
+                      std::optional<services::chain_failure> failure = {});
 
     const node_environment& env_;
     std::map<std::string, resource_services> all_;

@@ -1,6 +1,7 @@
 // All that the daemon's core asks of its host, which is lockstepd or the simulator. The host
-// carries the effects out in their order, and answers with the events of daemon/core/events.hpp.
-// A store must be durable before any later message is sent, or any later command runs.
+// carries the effects out, and answers with the events of daemon/core/events.hpp.
+// Effects of one kind keep their order. A store must be durable before any later message is sent,
+// or any later command runs.
 #pragma once
 
 #include <chrono>

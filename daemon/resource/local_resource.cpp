@@ -412,7 +412,7 @@ std::chrono::nanoseconds local_resource::settling_time() const {
 
 void local_resource::services_reported(const services::chain_facts& now, bool has_ended) {
     const bool has_changed = services_.reported(now);
-    if (has_ended && now.state == chain_state::failed && now.failure) {
+    if (has_ended && now.failure) {
         services_failed(*now.failure);
         return;
     }

@@ -173,8 +173,10 @@ public:
         }
     }
     void report(bool has_ended) {
-        host_.post(
-            daemon::events::services_reported{resource_, {state_, {{}}, failure_, {}}, has_ended});
+        host_.post(daemon::events::services_reported{
+            resource_,
+            {state_, {{}}, state_ == chain_state::failed ? failure_ : std::nullopt, {}},
+            has_ended});
     }
 
 private:

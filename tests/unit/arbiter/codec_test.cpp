@@ -204,6 +204,7 @@ void troubles_keep_their_meaning_beside_release_0_3_0(void**) {
          {std::pair{trouble{trouble::kind::excluded}, "lockstep.conf excludes this node"},
           {{trouble::kind::distant_copy},
            "it is a distant copy, which only lockstep takeover promotes"},
+          {{trouble::kind::start_failed, "unit x", "why"}, "unit x could not be started: why"},
           {forced, "demoted by force after a sync: why"}}) {
         assert_true(sent_as(what, 4) == sent_as({trouble::kind::other, {}, sentence}, 4));
         assert_true(received(what, 4) == what);

@@ -123,12 +123,14 @@ struct node final : simulation::core_host {
         settle();
         assert_true(data().is_primary());
     }
-    void services_end(chain_state in, services::verb during = {}) {
+    void services_end(chain_state in, const std::optional<services::chain_failure>& failure = {}) {
         chain = in;
-        post(events::services_reported{name, {in, {}, {{"step", during, "its reason"}}, {}}, true});
+        post(events::services_reported{name, {in, {}, failure, {}}, true});
         settle();
     }
-    void services_fail(services::verb during) { services_end(chain_state::failed, during); }
+    void services_fail(services::verb during) {
+        services_end(chain_state::failed, {{"step", during, "its reason"}});
+    }
     void sync_ends(const result<std::string>& how = {}) {
         post(events::task_ended{syncs.back(), how});
     }
@@ -284,6 +286,24 @@ void a_failed_service_is_synced_before_it_is_demoted_by_force(void**) {
     at.sync_ends();
     at.ends(command::demote_with_errors);
     assert_true(at.report().trouble.forced == arbiter::trouble::force::after_sync);
+}
+
+void a_failure_counts_although_a_stop_has_followed_it(void**) {
+    node at(true);
+    serve_beside_an_able_peer(at);
+    at.daemons->at(2).book->propose(name, arbiter::move_to{2});
+    at.settle();
+    at.services_end(chain_state::stopping, {{"step", services::verb::look, "its reason"}});
+    assert_false(at.report().able);
+}
+
+void the_engine_pings_a_peer_that_was_lost_while_corosync_restarted(void**) {
+    node at;
+    at.post(events::corosync_changed{{1, 2, 3}, true});
+    at.post(events::corosync_changed{});
+    assert_true(at.orders.empty());
+    at.post(events::corosync_changed{{1, 3}, true});
+    at.ends(command::check_peer);
 }
 
 void failures_in_a_row_do_not_lengthen_the_pause(void**) {
@@ -494,6 +514,8 @@ int main() {
         cmocka_unit_test(a_move_goes_on_if_the_engine_is_promoted_again_during_its_demotion),
         cmocka_unit_test(a_standby_whose_demotion_is_refused_keeps_the_services),
         cmocka_unit_test(a_failed_service_is_synced_before_it_is_demoted_by_force),
+        cmocka_unit_test(a_failure_counts_although_a_stop_has_followed_it),
+        cmocka_unit_test(the_engine_pings_a_peer_that_was_lost_while_corosync_restarted),
         cmocka_unit_test(failures_in_a_row_do_not_lengthen_the_pause),
         cmocka_unit_test(a_node_that_leaves_waits_for_its_successor_and_not_for_ever),
         cmocka_unit_test(the_address_waits_for_the_report_of_a_node_that_has_rejoined),
