@@ -310,6 +310,9 @@ bool cluster::has_vote_of_device(node_id id) {
     } else if (device_votes_for_ == 0) {
         device_votes_for_ = static_cast<node_id>(engines.random.between(1, 2));
     }
+    if (device_votes_for_ == id) { // the other node has confirmed the withdrawal of its vote
+        at(3 - id).post_soon(daemon::events::corosync_changed{{3 - id}, false});
+    }
     return device_votes_for_ == id;
 }
 
