@@ -193,7 +193,7 @@ private:
         const std::string links = recipe::links_file_of(task_.resource);
         const std::string file =
             fmt::format("/etc/drbd.d/{}.crm", recipe::group_of(task_.resource));
-        const result<> done =
+        result<> done =
             plan_.is_for_pacemaker()
                 ? replace_file(file, plan_.crm_text, {.mode = 0600}).and_then([&] {
                       return setup::run_all({{"crm", "configure", "load", "update", file}});

@@ -173,7 +173,7 @@ std::vector<std::string> links_in(const std::string& file) {
 result<std::vector<std::string>> links_of_server(const recipe::recipe& service,
                                                  const std::string& resource,
                                                  const std::string& file, bool has_copy) {
-    const auto answered = local_data_paths(service, file);
+    auto answered = local_data_paths(service, file);
     if (!answered) {
         return answered;
     }
@@ -183,7 +183,7 @@ result<std::vector<std::string>> links_of_server(const recipe::recipe& service,
     std::ranges::copy_if(
         links_in(recipe::links_file_of(resource)), std::back_inserter(paths),
         [](const std::string& each) { return transfer::original_of(each) != each; });
-    const std::vector<std::string> links = transfer::links_for(paths, service.mount().directory);
+    std::vector<std::string> links = transfer::links_for(paths, service.mount().directory);
     result<> checked = check_other_resources(links, recipe::links_file_of(resource));
     for (const std::string& each : links) {
         checked = checked.and_then([&] { return check_link(each, service, file, has_copy); });
