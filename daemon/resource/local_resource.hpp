@@ -85,6 +85,7 @@ public:
     // --- settings and state ---
 
     const std::string& name() const { return terms_.arbitration.name; }
+    const std::string& node_name() const { return node_.name; }
     const resource_terms& terms() const { return terms_; }
     bool is_mesh() const { return terms_.arbitration.is_mesh(); }
     bool is_automatic() const { return terms_.is_automatic(); }

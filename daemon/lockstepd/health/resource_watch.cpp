@@ -65,7 +65,9 @@ void resource_watch::examine(const daemon::local_resource& resource,
     } else if (resource.doubt()) {
         found_.faults.push_back(
             {"service", resource_, resource.doubt().text(),
-             "Correct the cause, then move the resource there by lockstep evict",
+             fmt::format("Correct the cause, then show that the service runs there: "
+                         "lockstep evict {} --to {}",
+                         resource_, resource.node_name()),
              supervision::severity::degraded});
     } else {
         examine_steps(resource);

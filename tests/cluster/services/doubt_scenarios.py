@@ -6,7 +6,7 @@
 import re
 import sys
 
-from harness.checks import expect, has, same, until
+from harness.checks import expect, has, until
 from harness.corosync import Lines
 from harness.inline_programs import WITHOUT_IO_URING
 from harness.runner import main, run_scenarios
@@ -60,11 +60,15 @@ def the_failure_is_notified_once_and_listed_once(it):
     def mail():
         return "".join(node.try_run("cat", "/run/mail").stdout for node in it.nodes)
     until(lambda: "resource db: moved" in mail() and "has failed on" in mail(), "both notifications")
-    same(len(re.findall(r"^resource db: .*has failed", mail(), re.MULTILINE)), 1)
+    expect(len(re.findall(r"^resource db: .*has failed", mail(), re.MULTILINE)) == 1, mail())
     expect("this node" not in mail(), mail())
-    overview = it.alpha.on_terminal("lockstep", "status")
-    same(overview.count(DOUBT), 1)
-    has(overview, "lockstep evict db --to alpha")
+
+    def is_listed_as_warning():
+        overview = it.alpha.on_terminal("lockstep", "status")
+        expect(overview.count(DOUBT.removeprefix("on alpha, ")) == 1, overview)
+        has(overview, "on alpha", "lockstep evict db --to alpha")
+        return "service warning" in overview
+    until(is_listed_as_warning, "the warning takes the place of the verdict's cause")
 
 
 def neither_apply_nor_a_restart_of_the_daemon_ends_the_doubt(it):
