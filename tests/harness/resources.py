@@ -120,7 +120,8 @@ class Resource:
             same(node.run("drbdadm", "-d", "adjust", "r0"), "")
 
     def described(self):
-        return "".join(f"\n{each.name}: {each.try_run('drbdsetup', 'status').stdout}" for each in self.running())
+        told = "drbdsetup status; tail -q -n 40 /run/lockstep/*.log"
+        return "".join(f"\n{each.name}: {each.try_run('sh', '-c', told).stdout}" for each in self.running())
 
     @staticmethod
     def absent_state(node, peer):
