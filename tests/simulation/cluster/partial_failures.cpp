@@ -247,8 +247,7 @@ private:
         const auto* const resource = probes_.resource_on(id);
         return engine != nullptr && engine->alive() &&
                engine->state().role == state::role::primary &&
-               (resource == nullptr ||
-                cluster_.at(id + 1).services().run);
+               (resource == nullptr || cluster_.at(id + 1).services().run);
     }
 
     void pass(instant time) {
