@@ -57,7 +57,8 @@ class Host(DefaultEngine):
 
 
 def wait_in_sync(hosts: list[Host]) -> None:
-    until(lambda: all(each.all_disks_are("UpToDate") for each in hosts) and hosts[0].lag_mib() == 0, "all disks to be in sync", 300, 0.2)
+    until(lambda: all(each.all_disks_are("UpToDate") for each in hosts) and hosts[0].lag_mib() == 0,
+          lambda: f"all disks to be in sync: {hosts[0].status()}", 300, 0.2)
 
 
 @contextlib.contextmanager
@@ -122,7 +123,11 @@ def timed_ms(action: Callable[[], object], then_on: Host) -> float:
 
 def loss(hosts: list[Host]) -> float:
     """The Primary sees the connection close, as after a crash of the Secondary's engine."""
-    took = timed_ms(lambda: hosts[1].cut(0), hosts[0])
+    def cut() -> None:
+        hosts[1].cut(0)
+        wait_until(lambda: not hosts[0].all_disks_are("UpToDate"), "the Primary to miss the Secondary")
+
+    took = timed_ms(cut, hosts[0])
     hosts[1].join(0)
     wait_until(lambda: hosts[0].all_disks_are("UpToDate"), "the Secondary's return", 300)
     return took
