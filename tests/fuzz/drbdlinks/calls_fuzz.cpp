@@ -31,7 +31,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         check(read.error().where.starts_with("f:") && read.error().code != 0);
         return 0;
     }
-    for (const link& each : read->links) {
+    for (const auto& each : read->links) {
         check(!each.source.empty() && !each.source.ends_with('/') && !each.destination.empty());
         check(each.source.find('\0') == std::string::npos);
         const auto steps =
