@@ -45,13 +45,14 @@ class Compiler:
 
     def flags(self, directory, header=None):
         """Of a source in the directory, or below it, that includes the header; or else None."""
-        for entry in self.entries:
+        # The directory's own sources come first: a room below it sees other headers.
+        for entry in sorted(self.entries, key=lambda each: f" -o {directory}/CMakeFiles/" not in each["command"]):
             sources = [source for source in map(os.path.relpath, sources_of(entry["file"]))
                        if source.startswith(f"{directory}/")]
             if not any(header is None or f'{header}"' in content(source) for source in sources):
                 continue
             # The precompiled headers would hide a missing include.
-            words = shlex.split(re.sub(r" -include \S*cmake_pch\.hxx", "", entry["command"]))
+            words = shlex.split(re.sub(r" (-Xclang )?-include(-pch)? (-Xclang )?\S*cmake_pch\.hxx\S*", "", entry["command"]))
             return [*words[:words.index("-o")], "-iquote", os.path.abspath(directory)]
         return None
 
