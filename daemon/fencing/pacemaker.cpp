@@ -1,7 +1,6 @@
 #include "daemon/fencing/pacemaker.hpp"
 
 #include <csignal>
-#include <filesystem>
 #include <iterator>
 #include <sstream>
 #include <utility>
@@ -20,12 +19,6 @@ constexpr std::chrono::minutes look_for_pacemaker_again{10};
 // What its library waits beyond the time that the devices have.
 constexpr std::chrono::seconds answer_takes{90};
 
-std::string installed_client() {
-    std::error_code code;
-    const auto here = std::filesystem::read_symlink("/proc/self/exe", code);
-    return here.parent_path().parent_path() / "lib/lockstep/lockstep-stonith";
-}
-
 bool was_not_asked(const daemon::child_end& end) {
     return end.not_started || end.exit_code == nobody_asked || end.exit_code == library_unusable;
 }
@@ -35,7 +28,8 @@ bool was_not_asked(const daemon::child_end& end) {
 pacemaker::pacemaker(qb_loop_t* loop, std::string client, std::vector<std::string> nodes,
                      std::function<void(const std::string&)> turned_off,
                      std::function<void(const std::string&)> problem)
-    : loop_(loop), client_(client.empty() ? installed_client() : std::move(client)),
+    : loop_(loop),
+      client_(client.empty() ? daemon::helper_program("lockstep-stonith") : std::move(client)),
       nodes_(std::move(nodes)), turned_off_(std::move(turned_off)), problem_(std::move(problem)),
       later_(loop, [this] { watch(); }) {
     later_.set({});

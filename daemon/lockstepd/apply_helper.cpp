@@ -1,6 +1,5 @@
 #include "daemon/lockstepd/apply_helper.hpp"
 
-#include <filesystem>
 #include <utility>
 
 namespace lockstep::daemon {
@@ -15,12 +14,10 @@ void apply_helper::run(const std::string& action, std::string input, const on_en
 }
 
 void apply_helper::run_first() {
-    std::error_code ignored; // the start then fails, and names the path
-    const auto here = std::filesystem::read_symlink("/proc/self/exe", ignored);
-    const program what{{here.parent_path().parent_path() / "lib/lockstep/lockstep-setup",
-                        "apply-here", jobs_.front().action, "--state-directory", env_.store.path(),
-                        "--drbd-conf", env_.settings.config_file, "--settings",
-                        env_.settings.policy_file, "--drbdadm", env_.settings.drbdadm},
+    const program what{{helper_program("lockstep-setup"), "apply-here", jobs_.front().action,
+                        "--state-directory", env_.store.path(), "--drbd-conf",
+                        env_.settings.config_file, "--settings", env_.settings.policy_file,
+                        "--drbdadm", env_.settings.drbdadm},
                        std::move(jobs_.front().input),
                        {},
                        apply_helper_limit};

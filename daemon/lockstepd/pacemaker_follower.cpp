@@ -1,7 +1,6 @@
 #include "daemon/lockstepd/pacemaker_follower.hpp"
 
 #include <algorithm>
-#include <filesystem>
 #include <utility>
 
 #include <fmt/format.h>
@@ -15,13 +14,6 @@ namespace {
 constexpr int nobody_there = 3; // see fence_handlers/wishes.hpp
 constexpr std::chrono::seconds again_after{10};
 constexpr std::chrono::minutes limit{5};
-
-std::vector<std::string> installed_program(std::vector<std::string> words) {
-    std::error_code code;
-    const auto here = std::filesystem::read_symlink("/proc/self/exe", code);
-    words.front() = here.parent_path().parent_path() / "lib/lockstep" / words.front();
-    return words;
-}
 
 } // namespace
 
@@ -63,8 +55,7 @@ void pacemaker_follower::run() {
     child_process::hooks calls;
     calls.ended = [this](const child_end& end) { ended(end); };
     program_ = std::make_unique<child_process>(
-        loop_, program{installed_program(task_.program), *std::move(wishes), {}, limit},
-        std::move(calls));
+        loop_, program{task_.program, *std::move(wishes), {}, limit}, std::move(calls));
 }
 
 void pacemaker_follower::ended(const child_end& end) {

@@ -23,8 +23,8 @@ namespace lockstep::daemon {
 class pacemaker_follower {
 public:
     struct task {
-        std::string what;                 // that is to be as it should; for messages
-        std::vector<std::string> program; // [0]: its name beside the daemon's programs
+        std::string what; // that is to be as it should; for messages
+        std::vector<std::string> program;
         // A line for each resource, for that program's standard input. None: nobody knows yet.
         std::function<std::optional<std::string>()> wishes;
         // How long a change may take to come together with others, or to be taken back.

@@ -40,11 +40,11 @@ pacemaker_wishes::pacemaker_wishes(const node_environment& env, const engines::e
     : env_(env), events_(events),
       constraints_(env.loop,
                    {"Pacemaker's constraints",
-                    {"lockstep-fence-handler", "follow"},
+                    {helper_program("lockstep-fence-handler"), "follow"},
                     [this] { return constraint_wishes(); },
                     [](const std::string&, const std::string&) { return together_within; }}),
       scores_(env.loop, {"Pacemaker's promotion scores",
-                         {"lockstep-promotion-scores"},
+                         {helper_program("lockstep-promotion-scores")},
                          [this] { return score_wishes(); },
                          [&configuration](const std::string& told, const std::string& now) {
                              return is_lost(told, now) ? together_within

@@ -17,6 +17,7 @@
 #include <atomic>
 #include <cerrno>
 #include <cstdlib>
+#include <filesystem>
 
 #include <fmt/format.h>
 
@@ -101,6 +102,12 @@ tl::unexpected<error> not_started(int code, std::string what, std::string name =
 }
 
 } // namespace
+
+std::string helper_program(const std::string& name) {
+    std::error_code ignored; // the start then fails, and names the path
+    const auto self = std::filesystem::read_symlink("/proc/self/exe", ignored);
+    return self.parent_path().parent_path() / "lib/lockstep" / name;
+}
 
 bool is_shortage(int errno_value) {
     // ENOSPC is what epoll reports for its limit of watches.

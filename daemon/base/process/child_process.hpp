@@ -25,6 +25,9 @@ struct program {
     bool is_service = false; // it gets the system's locale, and no protection from the OOM killer
 };
 
+// The path of a program in lib/lockstep of this installation.
+std::string helper_program(const std::string& name);
+
 // The errno value means that this process or the system lacks descriptors, memory or processes.
 bool is_shortage(int errno_value);
 

@@ -112,7 +112,7 @@ void pacemaker_probe::simulate(const std::string& version) {
     if (version + question != basis_ && !outdated_from_) {
         outdated_from_ = clock::now() + outdated_after;
     }
-    slot_.run({{services::helper_program("lockstep-forecast"), "/run/lockstepd/forecast"},
+    slot_.run({{daemon::helper_program("lockstep-forecast"), "/run/lockstepd/forecast"},
                question,
                {},
                simulation_interval},

@@ -137,7 +137,7 @@ void service_probe::supervise_program() {
     program_ = std::make_unique<daemon::child_process>(
         loop_,
         daemon::program{
-            {services::helper_program("lockstep-facts"), question_file, memory_file_}, {}, {}},
+            {daemon::helper_program("lockstep-facts"), question_file, memory_file_}, {}, {}},
         daemon::child_process::hooks{[this](std::string_view text) { printed(text); },
                                      [this](const daemon::child_end& end) {
                                          problem_ = "lockstep-facts has ended: " +

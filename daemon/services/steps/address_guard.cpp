@@ -102,8 +102,8 @@ void address_guard::launch() {
     kill();
     check_.cancel();
     starter_.run(
-        {{helper_program("lockstep-address"), lock_file_, address_.resource, address_.address,
-          std::to_string(address_.prefix), interface_of(address_)},
+        {{daemon::helper_program("lockstep-address"), lock_file_, address_.resource,
+          address_.address, std::to_string(address_.prefix), interface_of(address_)},
          {},
          {},
          guard_starts_within},

@@ -23,7 +23,7 @@ device_sync::device_sync(qb_loop_t* loop, std::string resource, std::span<const 
 // An agent or a command may have mounted a volume, so all volumes are synced. The runtime directory
 // does not know those of the in-kernel DRBD, for which udev makes the links.
 void device_sync::run(std::function<void(const result<>&)> ended) {
-    std::vector<std::string> words = {helper_program("lockstep-unmount"), "sync",
+    std::vector<std::string> words = {daemon::helper_program("lockstep-unmount"), "sync",
                                       fmt::format("/dev/drbd/by-res/{}/0", resource_)};
     words.insert(words.end(), mounted_devices_.begin(), mounted_devices_.end());
     const control::runtime_directory runtime;

@@ -15,7 +15,7 @@ mount_check::mount_check(qb_loop_t* loop, const mount_step& mount,
 
 void mount_check::run() {
     if (child_ == nullptr && late_failure_.empty()) {
-        const daemon::program test{{helper_program("lockstep-unmount"),
+        const daemon::program test{{daemon::helper_program("lockstep-unmount"),
                                     has_option(mount_, "ro") ? "reads" : "writes",
                                     mount_.directory},
                                    {},

@@ -76,7 +76,7 @@ void mount_stop::attempt() {
         calls_.ended({kind::done, {}});
         return;
     }
-    slot_.run({{helper_program("lockstep-unmount"), is_whole_device_ ? "device" : "mount",
+    slot_.run({{daemon::helper_program("lockstep-unmount"), is_whole_device_ ? "device" : "mount",
                 is_whole_device_ ? mount.device : std::to_string(*found.id)},
                {},
                {},

@@ -1,7 +1,6 @@
 #include "daemon/services/steps/step_program.hpp"
 
 #include <algorithm>
-#include <filesystem>
 #include <string_view>
 
 #include <fmt/format.h>
@@ -182,12 +181,6 @@ daemon::program program_for(const service_step& step, verb what, bool is_probe,
         made.environment.push_back(std::string(command_instance_entry) + command.instance);
     }
     return made;
-}
-
-std::string helper_program(const std::string& name) {
-    std::error_code ignored;
-    const auto self = std::filesystem::read_symlink("/proc/self/exe", ignored);
-    return self.parent_path().parent_path() / "lib/lockstep" / name;
 }
 
 step_end end_of(const service_step& step, verb what, const program_slot::program_end& end) {

@@ -20,9 +20,6 @@ constexpr std::string_view command_instance_entry = "LOCKSTEP_STEP=";
 daemon::program program_for(const service_step& step, verb what, bool is_probe,
                             const collective_unit& unit = {});
 
-// The path of a program in lib/lockstep of this installation.
-std::string helper_program(const std::string& name);
-
 step_end end_of(const service_step& step, verb what, const program_slot::program_end& end);
 
 } // namespace lockstep::services

@@ -198,7 +198,8 @@ void step_runner::tell(const step_end& how) {
 
 // A server seldom says on its standard error that it lacks space.
 void step_runner::finish_failed_start(const step_end& how) {
-    daemon::program test{{helper_program("lockstep-unmount"), "full"}, {}, {}, answers_soon};
+    daemon::program test{
+        {daemon::helper_program("lockstep-unmount"), "full"}, {}, {}, answers_soon};
     for (const service_step& each :
          chain_.first(static_cast<std::size_t>(&step_ - chain_.data()))) {
         if (const auto* const mount = std::get_if<mount_step>(&each.what)) {
@@ -265,7 +266,7 @@ void step_runner::start_mount(const mount_step& mount) {
     }
     // The mount follows whatever the check says: errors that remain must not stop a failover, and
     // the verdict goes on naming them.
-    slot_.run({{helper_program("lockstep-unmount"), "repair", mount.device},
+    slot_.run({{daemon::helper_program("lockstep-unmount"), "repair", mount.device},
                {},
                {},
                std::chrono::milliseconds(step_.start_limit) / 2},
