@@ -94,6 +94,14 @@ result<version> decode_version(std::string_view bytes) {
     return made;
 }
 
+result<daemon::policies> policies_in(const file_set& files, const std::string& settings_file) {
+    std::error_code ignored; // the path is then used as it is
+    const auto file =
+        files.find(std::filesystem::absolute(settings_file, ignored).lexically_normal());
+    return settings::parse_document(file != files.end() ? file->second.content : "", settings_file)
+        .and_then(daemon::policies::read);
+}
+
 bool is_message(std::string_view bytes) {
     return bytes.starts_with(message_head);
 }

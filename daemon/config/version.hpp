@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 
+#include "daemon/config/resource_policy.hpp"
 #include "kernel/base/error.hpp"
 
 namespace lockstep::apply {
@@ -40,6 +41,9 @@ constexpr std::size_t version_bytes_max = std::size_t{768} << 10U;
 
 std::string encode(const version& what);
 result<version> decode_version(std::string_view bytes);
+
+// What the lockstep.conf among these files says. A missing file is an empty one.
+result<daemon::policies> policies_in(const file_set& files, const std::string& settings_file);
 
 struct message {
     enum class kind : std::uint8_t {

@@ -8,7 +8,6 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
-#include "daemon/config/collection.hpp"
 #include "daemon/resource/what_if.hpp"
 
 namespace lockstep::daemon {

@@ -3,7 +3,7 @@
 // check: each member examines the version against its own node, and sends its findings.
 // apply: each member stores the version, and then the record names it. The members are a majority,
 //        so every later majority has a node that can send it. The request ends when all members
-//        have installed it; see daemon/lockstepd/version_follower.hpp.
+//        have installed it; see daemon/core/version_follower.hpp.
 #pragma once
 
 #include <map>

@@ -27,13 +27,6 @@ struct configured {
 struct cluster_configured {
     corosync::cluster_settings cluster;
 };
-// The files of this version of `lockstep apply` are in effect. `is_adjusted`: for the engines too,
-// so the services can follow.
-struct version_loaded {
-    std::uint64_t id = 0;
-    bool is_adjusted = false;
-};
-
 // --- the cluster ---
 
 // The daemons that answer. None: this one is not in their group.
@@ -115,11 +108,12 @@ struct timer_expired {};
 
 } // namespace events
 
-using event = std::variant<
-    events::configured, events::cluster_configured, events::version_loaded, events::members_changed,
-    events::message_received, events::corosync_changed, events::device_connected,
-    events::fenceable_changed, events::node_fenced, events::engine_reported, events::engines_listed,
-    events::services_reported, events::probed, events::request_received, events::client_left,
-    events::ledger_stored, events::command_ended, events::task_ended, events::timer_expired>;
+using event =
+    std::variant<events::configured, events::cluster_configured, events::members_changed,
+                 events::message_received, events::corosync_changed, events::device_connected,
+                 events::fenceable_changed, events::node_fenced, events::engine_reported,
+                 events::engines_listed, events::services_reported, events::probed,
+                 events::request_received, events::client_left, events::ledger_stored,
+                 events::command_ended, events::task_ended, events::timer_expired>;
 
 } // namespace lockstep::daemon

@@ -12,6 +12,7 @@ namespace lockstep::daemon {
 node_core::node_core(core_start from)
     : node_(std::move(from.cluster), from.ledger, from.seed, *this),
       notes_(node_, resources_, std::move(from.notes)),
+      versions_(node_, resources_, from.files_installed),
       requests_(node_, resources_, health_, std::move(from.files), from.is_standby) {
     node_.majority_lost = from.now;
     node_.leaving = from.is_standby ? departure::standby : departure::none;
@@ -30,8 +31,9 @@ std::vector<effect> node_core::handle(const event& what, arbiter::instant now,
         const arbiter::instant delay = resources_.all().size() / 100 * 5 * supervision::millisecond;
         pass_on_at_ = std::min(pass_on_at_, now + delay);
     }
-    const arbiter::instant next = std::min({arbiter_due_, store_again_at_, pass_on_at_,
-                                            notes_.save_due(), node_.out.resources_wake()});
+    const arbiter::instant next =
+        std::min({arbiter_due_, store_again_at_, pass_on_at_, notes_.save_due(),
+                  versions_.retry_due(), node_.out.resources_wake()});
     if (std::exchange(timer_, next) != next) {
         node_.out.add(effects::set_timer{next});
     }
@@ -53,6 +55,7 @@ void node_core::take(const events::timer_expired& /*what*/) {
     if (notes_.save_due() <= now()) {
         notes_.save();
     }
+    versions_.look();
     if (take_if_due(pass_on_at_, now())) {
         pass_on_changes();
     }
@@ -66,6 +69,7 @@ void node_core::pass_on_changes() {
     health_.tell_new_group();
     notes_.keep_doubts();
     node_.out.add(effects::state_changed{notes_.time_failovers(health_, unix_ms_)});
+    versions_.look();
     requests_.look();
 }
 
@@ -84,16 +88,6 @@ void node_core::take(const events::configured& what) {
 
 void node_core::take(const events::cluster_configured& what) {
     node_.cluster = what.cluster;
-}
-
-void node_core::take(const events::version_loaded& what) {
-    node_.loaded_configuration = what.id;
-    resources_.look();
-    for (const auto& [name, resource] : resources_.all()) {
-        if (what.is_adjusted) {
-            resource->renew_services();
-        }
-    }
 }
 
 // --- the cluster ---
@@ -142,6 +136,7 @@ void node_core::received(node_id from, const supervision::message& what) {
 // Without encryption anybody on the network could send files and commands for root.
 void node_core::received(node_id from, const apply::message& what) {
     if (node_.cluster.is_encrypted) {
+        versions_.received(what);
         requests_.received(from, what);
     }
 }
@@ -194,6 +189,11 @@ void node_core::take(const events::services_reported& what) {
 void node_core::take(const events::probed& what) {
     health_.probed(what);
     requests_.fencing.fence_stuck_nodes(health_.reports());
+}
+
+void node_core::take(const events::request_received& what) {
+    what.what.what == verb::reload ? versions_.reload(what.who)
+                                   : requests_.asked(what.who, what.what);
 }
 
 void node_core::take(const events::ledger_stored& what) {

@@ -3,6 +3,7 @@
 // lockstepd and the simulator are the two hosts.
 //
 //   node_core ── request_router   the commands of administrators and of the engines' handlers
+//             ── version_follower the installation of the files that the cluster has chosen
 //             ── node_notes       the history, maintenance
 //             ── cluster_health   the findings of all nodes' probes
 //             ── local_resources  each resource's state: whether this node should be Primary
@@ -20,6 +21,7 @@
 #include "daemon/core/events.hpp"
 #include "daemon/core/node_notes.hpp"
 #include "daemon/core/request_router.hpp"
+#include "daemon/core/version_follower.hpp"
 
 namespace lockstep::daemon {
 
@@ -32,6 +34,7 @@ struct core_start {
     file_places files{};
     std::uint64_t seed = 0; // random
     arbiter::instant now = 0;
+    installed_version files_installed{};
 };
 
 class node_core final : arbiter::arbiter_ports {
@@ -47,12 +50,12 @@ public:
     const local_resources& resources() const { return resources_; }
     const cluster_health& health() const { return health_; }
     const node_notes& notes() const { return notes_; }
+    const version_follower& versions() const { return versions_; }
     const fence_peer_calls& fence_peer() const { return requests_.fence_peer; }
 
 private:
     void take(const events::configured& what);
     void take(const events::cluster_configured& what);
-    void take(const events::version_loaded& what);
     void take(const events::members_changed& what);
     void take(const events::message_received& what);
     void take(const events::corosync_changed& what);
@@ -63,7 +66,7 @@ private:
     void take(const events::engines_listed& /*what*/) { resources_.engines_listed(); }
     void take(const events::services_reported& what);
     void take(const events::probed& what);
-    void take(const events::request_received& what) { requests_.asked(what.who, what.what); }
+    void take(const events::request_received& what);
     void take(const events::client_left& what) { requests_.left(what.who); }
     void take(const events::ledger_stored& what);
     void take(const events::command_ended& what) { node_.out.command_ended(what.number, what.how); }
@@ -94,6 +97,7 @@ private:
     local_resources resources_{node_};
     node_notes notes_;
     cluster_health health_{node_, resources_, notes_.maintenance()};
+    version_follower versions_;
     request_router requests_;
 
     // The arbiter must not be called before it has returned, so its news wait here until then.

@@ -1,5 +1,5 @@
 // Checks the requests of this node's programs, and passes each to the part that answers it. It
-// owns these parts. The host itself answers status, log, history and reload. Sans I/O.
+// owns these parts. The host itself answers status, log and history. Sans I/O.
 #pragma once
 
 #include <utility>

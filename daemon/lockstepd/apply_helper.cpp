@@ -1,43 +1,76 @@
 #include "daemon/lockstepd/apply_helper.hpp"
 
+#include <fstream>
 #include <utility>
+
+#include "daemon/base/log/log.hpp"
+#include "kernel/base/program.hpp"
 
 namespace lockstep::daemon {
 
 constexpr std::chrono::seconds apply_helper_limit{300};
 
-void apply_helper::run(const std::string& action, std::string input, const on_end& ended) {
-    jobs_.push_back({action, std::move(input), ended});
+static std::vector<std::string> apply_here(const std::string& action, const daemon_settings& with) {
+    return {helper_program("lockstep-setup"),
+            "apply-here",
+            action,
+            "--state-directory=" + with.state_directory,
+            "--drbd-conf=" + with.config_file,
+            "--settings=" + with.policy_file,
+            "--drbdadm=" + with.drbdadm};
+}
+
+// The file is that of daemon/cli/versions/version_store.hpp. While an installation is incomplete,
+// the node counts as behind, and repeats it.
+installed_version find_installed_version(const daemon_settings& settings) {
+    std::uint64_t id = 0;
+    std::uint64_t previous = 0;
+    unsigned phase = 0; // writing, written, adjusted
+    if (!(std::ifstream(settings.state_directory + "/versions/progress") >> std::hex >> id >>
+          previous >> phase)) {
+        return {};
+    }
+    if (phase == 0) {
+        std::vector<std::string> words = apply_here("finish", settings);
+        words.insert(words.begin(), {"timeout", "20"});
+        if (const auto end = run_and_collect({.words = words}); !end || end->exit_code != 0) {
+            log_error("an interrupted lockstep apply cannot be completed: " +
+                      (end ? end->text : end.error().text()));
+            return {};
+        }
+    }
+    return {id, phase == 2};
+}
+
+// A helper that hangs must not make the repeated requests of the other nodes pile up.
+void apply_helper::run(std::string input, const on_end& ended) {
+    if (jobs_.size() < 2 || jobs_.back().first != input) {
+        jobs_.push_back({std::move(input), {}});
+    }
+    jobs_.back().second.push_back(ended);
     if (jobs_.size() == 1) {
         run_first();
     }
 }
 
 void apply_helper::run_first() {
-    const program what{{helper_program("lockstep-setup"), "apply-here", jobs_.front().action,
-                        "--state-directory", env_.store.path(), "--drbd-conf",
-                        env_.settings.config_file, "--settings", env_.settings.policy_file,
-                        "--drbdadm", env_.settings.drbdadm},
-                       std::move(jobs_.front().input),
-                       {},
-                       apply_helper_limit};
-    output_.clear();
-    child_process::hooks calls;
-    calls.printed = [this](std::string_view part) { output_ += part; };
-    calls.ended = [this](const child_end& end) {
-        const result<std::string> how = end.exit_code == 0
-                                            ? result<std::string>(std::move(output_))
-                                            : fail(end.exit_code == 1 ? end.complaint : end.text());
-        env_.deferred.add([this, how] {
-            const on_end ended = std::move(jobs_.front().ended);
-            jobs_.pop_front();
-            if (!jobs_.empty()) {
-                run_first();
-            }
-            ended(how);
-        });
+    const auto ended = [this](const services::program_slot::program_end& end) {
+        const std::vector<on_end> waiting = std::move(jobs_.front().second);
+        jobs_.pop_front();
+        if (!jobs_.empty()) {
+            run_first();
+        }
+        for (const on_end& each : waiting) {
+            each(end.how.exit_code == 0
+                     ? result<std::string>(end.printed)
+                     : fail(end.how.exit_code == 1 ? end.how.complaint : end.how.text()));
+        }
     };
-    child_ = std::make_unique<child_process>(env_.loop, what, std::move(calls));
+    slot_.run({apply_here(action_, env_.settings),
+               std::move(jobs_.front().first),
+               {},
+               apply_helper_limit},
+              ended);
 }
 
 } // namespace lockstep::daemon

@@ -1,41 +1,38 @@
-// Runs the program that checks, writes and adjusts for `lockstep apply`, so that the daemon never
-// waits for those files and commands.
+// Runs `lockstep-setup apply-here`, so that the daemon never waits for the configuration files.
+// The actions are those of daemon/cli/lockstep_setup/apply_here.hpp.
 #pragma once
 
 #include <deque>
 #include <functional>
-#include <memory>
 #include <string>
 
-#include "daemon/base/process/child_process.hpp"
 #include "daemon/lockstepd/environment.hpp"
+#include "daemon/services/steps/program_slot.hpp"
 
 namespace lockstep::daemon {
+
+// It completes an interrupted installation, and waits for that.
+installed_version find_installed_version(const daemon_settings& settings);
 
 class apply_helper {
 public:
     // It gets the program's output, or why the program has failed.
     using on_end = std::function<void(const result<std::string>&)>;
 
-    explicit apply_helper(const node_environment& env) : env_(env) {}
+    apply_helper(const node_environment& env, std::string action)
+        : env_(env), action_(std::move(action)), slot_(env.loop, std::size_t{64} << 20U) {}
 
-    // `action`: check, install, adjust, reconnect or task. The programs run one after the other.
-    // `ended` is called by the loop.
-    void run(const std::string& action, std::string input, const on_end& ended);
+    // The programs run one after the other. `ended` is called by the loop.
+    void run(std::string input, const on_end& ended);
+    bool is_running() const { return !jobs_.empty(); }
 
 private:
-    struct job {
-        std::string action;
-        std::string input;
-        on_end ended;
-    };
-
     void run_first();
 
     const node_environment& env_;
-    std::deque<job> jobs_; // the first is under way
-    std::unique_ptr<child_process> child_;
-    std::string output_;
+    const std::string action_;
+    std::deque<std::pair<std::string, std::vector<on_end>>> jobs_; // the first is under way
+    services::program_slot slot_;
 };
 
 } // namespace lockstep::daemon

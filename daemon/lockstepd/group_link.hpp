@@ -26,7 +26,6 @@ public:
     void send(const effects::send& order);
     // False: a member is too old for such messages, and nothing was sent.
     bool send(const supervision::message& what);
-    void send(const apply::message& what) { send(effects::send{what}); }
     void follow_settings() { responsive_.set_corosync_limit(stall_limit()); }
 
     int corosync_pid() const { return group_.corosync_pid(); }

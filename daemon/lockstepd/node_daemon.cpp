@@ -77,7 +77,8 @@ node_daemon::start(qb_loop_t* loop, daemon_settings settings, state_directory st
                      *standby,
                      {store.path(), settings.config_file, settings.policy_file},
                      random_identity(),
-                     boot_time()};
+                     boot_time(),
+                     find_installed_version(settings)};
     std::unique_ptr<node_daemon> made(new node_daemon(loop, std::move(settings), std::move(store),
                                                       std::move(found), manager,
                                                       std::move(restart)));
@@ -91,7 +92,6 @@ result<> node_daemon::begin() {
     for (const std::string& each : corosync::warnings(env_.cluster)) {
         log_error(each);
     }
-    versions_.begin();
     if (auto read = read_configuration(); !read) {
         return read;
     }
@@ -194,10 +194,7 @@ void node_daemon::members_changed(const events::members_changed& what) {
 }
 
 void node_daemon::received(const events::message_received& what) {
-    if (const auto* const files = std::get_if<apply::message>(&what.what);
-        files != nullptr && env_.cluster.is_encrypted) {
-        versions_.received(*files);
-    } else if (const auto* const said = std::get_if<supervision::message>(&what.what)) {
+    if (const auto* const said = std::get_if<supervision::message>(&what.what)) {
         if (const auto* const health = std::get_if<supervision::node_health>(said)) {
             probes_.peer_reports(what.from, *health);
         } else if (const auto* const notices = std::get_if<supervision::notices>(said)) {
@@ -221,10 +218,6 @@ void node_daemon::asked(client_number who, const request& what) {
         server_->reply(who, {0, history_text(core_.notes().history())});
     } else if (what.what == verb::log) {
         server_->reply(who, {0, log_text()});
-    } else if (what.what == verb::reload) {
-        versions_.clear_warnings();
-        const result<> done = reload();
-        server_->reply(who, done ? answer{} : answer{1, done.error().text()});
     } else {
         post(events::request_received{who, what});
     }
@@ -280,16 +273,33 @@ void node_daemon::carry_out(const effects::run_task& order) {
     const auto done = [ended](const result<>& how) {
         ended(how.map([] { return std::string(); }));
     };
+    const auto apply_here = [&](const char* action) {
+        helpers_.try_emplace(order.what, env_, action).first->second.run(order.input, ended);
+    };
     switch (order.what) {
     case task::store_standby:
     case task::clear_standby:
         return done(store_.keep_standby(order.what == task::store_standby));
     case task::read_file:
         return ended(read_file_unchanged(order.input));
+    case task::reload:
+        return deferred_.add([this, done] { done(reload()); });
     case task::check_version:
-        return version_checks_.run("check", order.input, ended);
+        return apply_here("check");
+    case task::store_version:
+        return apply_here("store");
+    case task::load_version:
+        return apply_here("load");
+    case task::install_version:
+        return apply_here("install");
+    case task::adjust_engines:
+        return apply_here("adjust");
+    case task::complete_version:
+        return apply_here("complete");
+    case task::reconnect_engines:
+        return apply_here("reconnect");
     case task::node_task:
-        return node_tasks_.run("task", order.input, ended);
+        return apply_here("task");
     case task::sync_services:
         return services_.sync(order.input, done);
     case task::reboot:
@@ -319,7 +329,6 @@ void node_daemon::carry_out(const effects::state_changed& news) {
     }
     notifier_.verdicts_may_differ();
     wishes_.look();
-    versions_.look();
     probes_.follow_pacemaker_devices();
 }
 

@@ -81,13 +81,11 @@ private:
     service_runner services_{env_};
     fencing_service fencing_;
     node_configuration configuration_{env_, fencing_};
-    version_follower versions_{env_, group_};
-    apply_helper version_checks_{env_};
-    apply_helper node_tasks_{env_};
+    std::map<effects::run_task::kind, apply_helper> helpers_;
     notifier notifier_;
     engine_listener engines_{env_, configuration_, [this] { wishes_.look_at_scores(); }};
     pacemaker_wishes wishes_{env_, engines_.stream(), configuration_};
-    node_probes probes_{env_, {group_, commands_, services_, fencing_, configuration_, versions_}};
+    node_probes probes_{env_, {group_, commands_, services_, fencing_, configuration_}};
     corosync_listener corosync_{env_, fencing_, probes_};
     std::unique_ptr<child_process> reboot_;
     std::unique_ptr<control_server> server_;

@@ -241,6 +241,7 @@ void node_probes::examine_node() {
             served.insert(name);
         }
         configuration_.poll(std::move(served), boot_time());
+        edits_.poll();
     }
     std::ranges::copy(configuration_.faults(), std::back_inserter(node_faults_));
     feed_watchdog();
@@ -358,7 +359,8 @@ node_health node_probes::own_health() const {
                               "the previous lockstepd died within seconds of its start",
                               "See journalctl -u lockstepd there"});
     }
-    std::ranges::copy(use_.versions.faults(), std::back_inserter(own.faults));
+    std::ranges::copy(env_.core.versions().faults(), std::back_inserter(own.faults));
+    std::ranges::copy(edits_.faults(), std::back_inserter(own.faults));
     std::ranges::copy(use_.configuration.warnings(), std::back_inserter(own.faults));
     std::ranges::copy(takeovers_.faults(), std::back_inserter(own.faults));
     std::ranges::copy(services_.faults(), std::back_inserter(own.faults));

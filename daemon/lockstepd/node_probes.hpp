@@ -12,6 +12,8 @@
 #include "daemon/core/cluster_faults.hpp"
 #include "daemon/core/status.hpp"
 #include "daemon/lockstepd/configuration_watch.hpp"
+#include "daemon/lockstepd/edit_watch.hpp"
+#include "daemon/lockstepd/group_link.hpp"
 #include "daemon/lockstepd/health/crash_loop.hpp"
 #include "daemon/lockstepd/health/directory_probe.hpp"
 #include "daemon/lockstepd/health/network_probe.hpp"
@@ -23,7 +25,6 @@
 #include "daemon/lockstepd/health/watchdog.hpp"
 #include "daemon/lockstepd/node_configuration.hpp"
 #include "daemon/lockstepd/service_runner.hpp"
-#include "daemon/lockstepd/version_follower.hpp"
 
 namespace lockstep::daemon {
 
@@ -36,7 +37,6 @@ public:
         service_runner& services;
         fencing_service& fencing;
         const node_configuration& configuration;
-        const version_follower& versions;
     };
 
     node_probes(const node_environment& env, parts use);
@@ -97,6 +97,7 @@ private:
     probes::crash_loop crash_loop_;
     probes::watchdog watchdog_;
     configuration_watch configuration_{env_.loop, env_.settings.config_file};
+    edit_watch edits_{env_};
     std::vector<supervision::fault> node_faults_;
     node_set unreachable_;
     bool reaches_device_ = false; // the quorum device

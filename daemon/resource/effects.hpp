@@ -53,9 +53,17 @@ struct run_task {
     enum class kind : std::uint8_t {
         store_standby,
         clear_standby,
-        read_file,     // the input is its path
-        check_version, // of `lockstep apply`; the output are the findings
-        node_task,     // of `lockstep add` or doctor
+        read_file, // the input is its path
+        reload,    // of drbd.conf and lockstep.conf; the event `configured` precedes its end
+        // These are the actions of daemon/cli/lockstep_setup/apply_here.hpp.
+        check_version,
+        store_version,
+        load_version,
+        install_version,
+        adjust_engines,
+        complete_version,
+        reconnect_engines,
+        node_task,
         sync_services, // writes back the file systems of the resource that the input names
         reboot,
     };
@@ -100,7 +108,7 @@ struct log {
     bool is_error = false;
     std::string line;
 };
-// For the host's observers: notifications, Pacemaker, the installation of an applied version.
+// For the host's observers: notifications and Pacemaker.
 struct state_changed {
     std::vector<supervision::failover> failovers; // that have ended on this node
 };

@@ -1,6 +1,7 @@
 #include "daemon/cli/lockstep_setup/apply_here.hpp"
 
 #include <algorithm>
+#include <cstdlib>
 #include <filesystem>
 #include <iostream>
 #include <iterator>
@@ -16,11 +17,12 @@
 #include "daemon/cli/doctor/checks.hpp"
 #include "daemon/cli/lockstep_setup/apply_engines.hpp"
 #include "daemon/cli/lockstep_setup/apply_steps.hpp"
+#include "daemon/cli/lockstep_setup/installed_version.hpp"
 #include "daemon/cli/lockstep_setup/new_addresses.hpp"
 #include "daemon/cli/lockstep_setup/node_tasks.hpp"
 #include "daemon/cli/lockstep_setup/version_text.hpp"
-#include "daemon/config/installation.hpp"
-#include "daemon/config/private_view.hpp"
+#include "daemon/cli/versions/installation.hpp"
+#include "daemon/cli/versions/private_view.hpp"
 #include "daemon/config/resource_policy.hpp"
 #include "daemon/fencing/settings.hpp"
 #include "daemon/handlers/rules.hpp"
@@ -221,6 +223,33 @@ private:
     nlohmann::json findings_ = nlohmann::json::object();
 };
 
+result<std::string> output_for_input(const apply_here_options& how,
+                                     const apply::version_store& store) {
+    const std::string input(std::istreambuf_iterator<char>(std::cin), {});
+    if (how.action == "task") {
+        return run_task_here(input, how.files);
+    }
+    if (how.action == "check" || how.action == "store") {
+        return apply::decode_version(input).and_then([&](const apply::version& it) {
+            return how.action == "check" ? version_check(how, it).run()
+                                         : store.save(it).map([] { return std::string(); });
+        });
+    }
+    const std::uint64_t id = std::strtoull(input.c_str(), nullptr, 16);
+    if (id == 0) {
+        return fail("the id of a version is missing");
+    }
+    if (how.action == "load") {
+        return store.load(id).map([](const apply::version& it) { return apply::encode(it); });
+    }
+    return how.action == "install" ? install_version(store, id, roots_of(how))
+                                   : complete_version(store, id);
+}
+
+void print_bytes(const std::string& bytes) {
+    std::fwrite(bytes.data(), 1, bytes.size(), stdout);
+}
+
 } // namespace
 
 result<> apply_here(const apply_here_options& how) {
@@ -238,19 +267,11 @@ result<> apply_here(const apply_here_options& how) {
         reconnect_engines();
         return {};
     }
-    if (std::uint64_t id = 0; how.action == "install") {
-        return (std::cin >> std::hex >> id) ? apply::install(store, id, roots_of(how))
-                                            : fail("the id of a version is missing");
+    if (how.action == "compare") {
+        print_bytes(compare_with_installed(store, roots_of(how)));
+        return {};
     }
-    const std::string bytes(std::istreambuf_iterator<char>(std::cin), {});
-    if (how.action == "task") {
-        return run_task_here(bytes, how.files).map([](const std::string& outcome) {
-            fmt::print("{}", outcome);
-        });
-    }
-    return apply::decode_version(bytes).map([&how](apply::version wanted) {
-        fmt::print("{}", version_check(how, std::move(wanted)).run());
-    });
+    return output_for_input(how, store).map(print_bytes);
 }
 
 } // namespace lockstep::daemon

@@ -9,11 +9,17 @@
 namespace lockstep::daemon {
 
 struct apply_here_options {
-    // check    reads a version from standard input, and prints the findings as JSON
-    // install  reads the id of a stored version, and writes its files
-    // finish   completes an interrupted installation
-    // adjust   gives the running engines the settings of the files
-    // reconnect  connects the links that were given up
+    // An id is hexadecimal, and comes from standard input, as a version does.
+    //   check      prints the findings about a version as JSON
+    //   store      saves a version
+    //   load       prints the stored version with that id
+    //   install    writes the files of that id, and prints a sentence if it replaces local edits
+    //   adjust     gives the running engines the settings of the files
+    //   complete   notes that, removes old versions, and prints the id of one that is missing
+    //   reconnect  connects the links that were given up
+    //   finish     completes an interrupted installation
+    //   compare    prints the paths of the files, and a warning if they were edited, as JSON
+    //   task       see node_tasks.hpp
     std::string action;
     setup_files files;
     std::string drbdadm = "drbdadm";

@@ -116,7 +116,8 @@ void add_apply(CLI::App& program, apply_arguments& into) {
         ->expected(0, 2);
     CLI::App* const here = program.add_subcommand("apply-here", "for lockstepd")->group("");
     here->add_option("ACTION", into.here.action)
-        ->check(CLI::IsMember({"check", "install", "finish", "adjust", "reconnect", "task"}))
+        ->check(CLI::IsMember({"check", "store", "load", "install", "adjust", "complete",
+                               "reconnect", "finish", "compare", "task"}))
         ->required();
     here->add_option("--drbd-conf", into.here.files.drbd);
     here->add_option("--settings", into.here.files.lockstep);

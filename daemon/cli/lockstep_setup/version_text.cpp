@@ -7,7 +7,7 @@
 
 #include "daemon/base/process/printable.hpp"
 #include "daemon/base/process/run_to_end.hpp"
-#include "daemon/config/collection.hpp"
+#include "daemon/cli/versions/collection.hpp"
 #include "daemon/config/secrets.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/owned_fd.hpp"

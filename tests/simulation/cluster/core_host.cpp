@@ -21,8 +21,8 @@ corosync::cluster_settings cluster_of(arbiter::node_id self, arbiter::node_id no
 }
 
 void core_host::start(std::uint64_t seed) {
-    core_ = std::make_unique<daemon::node_core>(
-        daemon::core_start{cluster_, member_.disk, notes_, is_standby_, {}, seed, now()});
+    core_ = std::make_unique<daemon::node_core>(daemon::core_start{
+        cluster_, member_.disk, notes_, is_standby_, {}, seed, now(), files_on_disk()});
     started();
 }
 
@@ -72,11 +72,7 @@ void core_host::delivered(arbiter::node_id from, const arbiter::message& what) {
 }
 
 void core_host::delivered(arbiter::node_id from, const std::any& other) {
-    const auto& what = std::any_cast<const daemon::group_message&>(other);
-    if (const auto* const files = std::get_if<apply::message>(&what)) {
-        received(*files);
-    }
-    post(events::message_received{from, what});
+    post(events::message_received{from, std::any_cast<const daemon::group_message&>(other)});
 }
 
 void core_host::carry_out(const effects::send& order) {

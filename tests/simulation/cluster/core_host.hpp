@@ -44,7 +44,7 @@ protected:
     virtual void carry_out(const daemon::effects::fence& /*order*/) {}
     virtual void carry_out(const daemon::effects::log& /*order*/) {}
     virtual void carry_out(const daemon::effects::state_changed& /*news*/) {}
-    virtual void received(const apply::message& /*what*/) {}
+    virtual daemon::installed_version files_on_disk() const { return {}; }
     void carry_out(const daemon::effects::send& order);
     void carry_out(const daemon::effects::store_ledger& order) { member_.store(order.state); }
     void carry_out(const daemon::effects::store_dropped_link& order) {

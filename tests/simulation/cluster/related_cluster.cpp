@@ -1,6 +1,8 @@
 #include "simulation/cluster/related_cluster.hpp"
 
 #include <algorithm>
+#include <cstdlib>
+#include <optional>
 #include <utility>
 
 #include <fmt/format.h>
@@ -34,25 +36,15 @@ public:
     }
     instant now() const override { return cluster_.now_; }
 
-    // It stands for daemon/lockstepd/version_follower.hpp.
-    void install() {
-        const std::uint64_t chosen = arbiter::configuration_in(book()->state()).id;
-        if (chosen == installed_ || installation_hangs || std::exchange(is_installing_, true)) {
-            return;
+    void hang_installation(bool hangs) {
+        installation_hangs_ = hangs;
+        if (!hangs && hung_installation_) {
+            carry_out(*std::exchange(hung_installation_, std::nullopt));
         }
-        later(cluster_.random.below(second), [this, chosen] {
-            installed_ = chosen;
-            configure();
-            later(cluster_.random.below(second), [this] {
-                is_installing_ = false;
-                post(daemon::events::version_loaded{installed_, true});
-                send({apply::message::kind::installed, installed_});
-            });
-        });
     }
 
     bool is_on = true;
-    bool installation_hangs = false;
+    std::map<std::uint64_t, apply::version> versions; // on its disk
     instant booted = 1;
     std::map<std::string, replica> replicas;
 
@@ -73,14 +65,8 @@ private:
             all.resources.push_back(terms_of(name, policy));
         }
         post(all);
-        post(daemon::events::version_loaded{installed_});
     }
-    void send(const apply::message& what) { core_host::carry_out(daemon::effects::send{what}); }
-    void received(const apply::message& what) override {
-        if (what.what == apply::message::kind::store) {
-            send({apply::message::kind::stored, what.id});
-        }
-    }
+    daemon::installed_version files_on_disk() const override { return installed_; }
 
     daemon::resource_terms terms_of(const std::string& name,
                                     const daemon::resource_policy& policy) const {
@@ -93,7 +79,8 @@ private:
         }
         terms.policy = policy;
         terms.policy.services.emplace_back().name = "service";
-        terms.policy.services.back().what = services::unit_step{fmt::format("unit{}", installed_)};
+        terms.policy.services.back().what =
+            services::unit_step{fmt::format("unit{}", installed_.id)};
         terms.protects = true;
         return terms;
     }
@@ -122,21 +109,15 @@ private:
     }
     using core_host::carry_out;
     void carry_out(const daemon::effects::order_services& order) override;
-    void carry_out(const daemon::effects::state_changed& /*news*/) override { install(); }
-    // A request of these tests has the content of its file in the place of the path.
-    void carry_out(const daemon::effects::run_task& order) override {
-        cluster_.require(order.what != daemon::effects::run_task::kind::sync_services,
-                         order.input + " is about to be demoted by force");
-        order.what == daemon::effects::run_task::kind::read_file
-            ? post(daemon::events::task_ended{order.number, order.input})
-            : core_host::carry_out(order);
-    }
+    void carry_out(const daemon::effects::run_task& order) override;
+    result<std::string> output_of(const daemon::effects::run_task& order);
 
     related_cluster& cluster_;
     const node_id id_;
     std::uint64_t life_ = 0;
-    std::uint64_t installed_ = 0; // the id of a version
-    bool is_installing_ = false;
+    daemon::installed_version installed_;
+    bool installation_hangs_ = false;
+    std::optional<daemon::effects::run_task> hung_installation_;
     std::map<std::string, std::shared_ptr<service>> services_;
     std::map<std::string, instant> last_command_ends_;
 };
@@ -265,8 +246,53 @@ private:
 
 void related_cluster::machine::stopped() {
     ++life_;
-    is_installing_ = false;
+    hung_installation_.reset();
     services_.clear();
+}
+
+// A request of these tests has the content of its file in the place of the path.
+void related_cluster::machine::carry_out(const daemon::effects::run_task& order) {
+    using task = daemon::effects::run_task::kind;
+    cluster_.require(order.what != task::sync_services,
+                     order.input + " is about to be demoted by force");
+    if (order.what == task::read_file) {
+        post(daemon::events::task_ended{order.number, order.input});
+    } else if (order.what == task::store_standby || order.what == task::clear_standby) {
+        core_host::carry_out(order);
+    } else if (order.what == task::install_version && installation_hangs_) {
+        hung_installation_ = order;
+    } else {
+        const bool is_slow =
+            order.what == task::install_version || order.what == task::adjust_engines;
+        later(cluster_.random.below(is_slow ? second : 50 * millisecond), [this, order] {
+            post(daemon::events::task_ended{order.number, output_of(order)});
+        });
+    }
+}
+
+result<std::string> related_cluster::machine::output_of(const daemon::effects::run_task& order) {
+    using task = daemon::effects::run_task::kind;
+    const std::uint64_t id = std::strtoull(order.input.c_str(), nullptr, 16);
+    if (order.what == task::store_version) {
+        const apply::version offered = apply::decode_version(order.input).value();
+        versions[offered.id] = offered;
+    } else if (order.what == task::load_version) {
+        return versions.contains(id) ? result<std::string>(apply::encode(versions.at(id)))
+                                     : fail("it is not stored");
+    } else if (order.what == task::install_version) {
+        cluster_.require(versions.contains(id), "a version is installed that the node lacks");
+        installed_ = id == installed_.id ? installed_ : daemon::installed_version{id};
+    } else if (order.what == task::reload) {
+        configure();
+    } else if (order.what == task::complete_version) {
+        installed_.is_adjusted |= id == installed_.id;
+        std::uint64_t missing = id;
+        while (versions.contains(missing)) {
+            missing = versions.at(missing).parent;
+        }
+        return missing != 0 ? fmt::format("{:x}", missing) : "";
+    }
+    return std::string();
 }
 
 void related_cluster::machine::carry_out(const daemon::effects::order_services& order) {
@@ -424,8 +450,11 @@ bool related_cluster::apply(node_id node, core_host::on_answer answered) {
 }
 
 void related_cluster::hang_installation(node_id node, bool hangs) {
-    machines_[node - 1]->installation_hangs = hangs;
-    machines_[node - 1]->install();
+    machines_[node - 1]->hang_installation(hangs);
+}
+
+std::size_t related_cluster::versions_on(node_id node) const {
+    return machines_[node - 1]->versions.size();
 }
 
 const core_host& related_cluster::daemon_on(node_id node) const {

@@ -1,5 +1,5 @@
 // Three nodes with many resources of three replicas each, in virtual time. The daemon's core is the
-// code that ships, and reads a real lockstep.conf. Engines, services and the installation of files
+// code that ships, and reads a real lockstep.conf. Engines, services and the disk
 // are models; the services check the relations at each start and stop.
 #pragma once
 
@@ -51,6 +51,7 @@ public:
     void hang_installation(node_id node, bool hangs);
 
     const core_host& daemon_on(node_id node) const;
+    std::size_t versions_on(node_id node) const;
     replica& at(const std::string& resource, node_id node);
     node_id place_of(const std::string& resource); // of the running service; 0: none
     const daemon::policies& settings() const { return settings_; }

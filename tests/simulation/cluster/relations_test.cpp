@@ -106,6 +106,24 @@ void an_applied_version_restarts_the_group_and_a_node_without_it_takes_nothing_o
     }
 }
 
+void a_node_that_was_off_fetches_the_versions_that_it_has_missed(void**) {
+    for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+        related_cluster cluster(seed, stack);
+        happens(cluster, "+db@1 +app@1 +web@1");
+        cluster.set_power(2, false);
+        for (int each = 0; each < 3; ++each) {
+            cluster.advance(5 * second);
+            assert_true(cluster.apply(1));
+            happens(cluster, "-web@1 -app@1 -db@1 +db@1 +app@1 +web@1");
+        }
+        cluster.set_power(2, true);
+        happens(cluster, "");
+        assert_int_equal(cluster.versions_on(2), 3);
+        assert_true(cluster.evict("db", 2));
+        happens(cluster, "-web@1 -app@1 -db@1 +db@2 +app@2 +web@2");
+    }
+}
+
 void thirty_resources_are_spread_at_the_start_and_after_a_loss(void**) {
     std::string settings = "common { promotion self; placement spread; }";
     for (int each = 0; each < 30; ++each) {
@@ -205,6 +223,12 @@ std::string run_history(std::uint64_t seed, const std::string& settings) {
         !cluster.failure().empty() || !later.empty()) {
         return cluster.failure().empty() ? "it does not come to rest: " + later : cluster.failure();
     }
+    for (node_id node = 1; node <= 3; ++node) {
+        const daemon::node_core& core = *cluster.daemon_on(node).core();
+        if (core.versions().settled() != arbiter::configuration_in(core.book().state()).id) {
+            return fmt::format("n{} has not installed the chosen version", node);
+        }
+    }
     for (const auto& each : cluster.settings().named()) {
         if (cluster.place_of(each.first) == 0) {
             const auto why =
@@ -244,6 +268,7 @@ int main() {
             an_application_that_is_broken_everywhere_leaves_its_database_alone_in_the_end),
         cmocka_unit_test(
             an_applied_version_restarts_the_group_and_a_node_without_it_takes_nothing_over),
+        cmocka_unit_test(a_node_that_was_off_fetches_the_versions_that_it_has_missed),
         cmocka_unit_test(thirty_resources_are_spread_at_the_start_and_after_a_loss),
         cmocka_unit_test(no_history_violates_a_relation_circles_or_leaves_a_resource_down),
     };

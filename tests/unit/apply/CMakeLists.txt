@@ -1,1 +1,1 @@
-lockstep_test(apply_test SOURCES apply_test.cpp DEPENDS daemon/config)
+lockstep_test(apply_test SOURCES apply_test.cpp DEPENDS daemon/cli/versions)

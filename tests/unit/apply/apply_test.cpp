@@ -3,7 +3,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "daemon/config/installation.hpp"
+#include "daemon/cli/versions/installation.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "daemon/config/collection.hpp"
-#include "daemon/config/version_store.hpp"
+#include "daemon/cli/versions/collection.hpp"
+#include "daemon/cli/versions/version_store.hpp"
 
 namespace lockstep::apply {
 

@@ -1,4 +1,4 @@
-#include "daemon/config/private_view.hpp"
+#include "daemon/cli/versions/private_view.hpp"
 
 #include <fcntl.h>
 #include <sched.h>
@@ -9,7 +9,7 @@
 
 #include <fmt/format.h>
 
-#include "daemon/config/collection.hpp"
+#include "daemon/cli/versions/collection.hpp"
 #include "kernel/base/owned_fd.hpp"
 
 namespace lockstep::apply {

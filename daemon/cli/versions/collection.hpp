@@ -6,7 +6,6 @@
 #include <string>
 #include <vector>
 
-#include "daemon/config/resource_policy.hpp"
 #include "daemon/config/version.hpp"
 
 namespace lockstep::apply {
@@ -23,9 +22,6 @@ result<std::optional<stored_file>> read_stored_file(const std::string& path);
 // file on a replicated file system is left out.
 result<file_set> collect(const root_files& roots);
 std::vector<std::string> links_files(const std::string& settings_file);
-
-// What the lockstep.conf among these files says. A missing file is an empty one.
-result<daemon::policies> policies_in(const file_set& files, const std::string& settings_file);
 
 // The paths whose content differs, or that only one of the sets has.
 std::vector<std::string> differing_paths(const file_set& one, const file_set& other);

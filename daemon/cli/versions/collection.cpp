@@ -1,4 +1,4 @@
-#include "daemon/config/collection.hpp"
+#include "daemon/cli/versions/collection.hpp"
 
 #include <sys/stat.h>
 
@@ -84,14 +84,6 @@ result<file_set> collect(const root_files& roots) {
         }
     }
     return all;
-}
-
-result<daemon::policies> policies_in(const file_set& files, const std::string& settings_file) {
-    std::error_code ignored; // the path is then used as it is
-    const auto file =
-        files.find(std::filesystem::absolute(settings_file, ignored).lexically_normal());
-    return settings::parse_document(file != files.end() ? file->second.content : "", settings_file)
-        .and_then(daemon::policies::read);
 }
 
 std::vector<std::string> differing_paths(const file_set& one, const file_set& other) {

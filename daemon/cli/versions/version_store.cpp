@@ -1,4 +1,4 @@
-#include "daemon/config/version_store.hpp"
+#include "daemon/cli/versions/version_store.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

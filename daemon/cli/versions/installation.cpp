@@ -1,4 +1,4 @@
-#include "daemon/config/installation.hpp"
+#include "daemon/cli/versions/installation.hpp"
 
 #include <fcntl.h>
 #include <sys/stat.h>

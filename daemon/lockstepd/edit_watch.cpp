@@ -1,0 +1,41 @@
+#include "daemon/lockstepd/edit_watch.hpp"
+
+#include <nlohmann/json.hpp>
+
+#include "daemon/lockstepd/configuration_watch.hpp"
+
+namespace lockstep::daemon {
+
+void edit_watch::poll() {
+    const std::uint64_t version = env_.core.versions().settled();
+    if (version == 0 || stamping_.is_running() || comparison_.is_running()) {
+        return;
+    }
+    stamping_.run([paths = paths_] { return stamps_of(paths); },
+                  [this, version](const std::string& stamps) {
+                      if (std::exchange(stamps_, stamps) != stamps || version != compared_) {
+                          compare(version);
+                      }
+                  });
+}
+
+void edit_watch::compare(std::uint64_t version) {
+    comparison_.run({}, [this, version](const result<std::string>& output) {
+        const auto found = nlohmann::json::parse(output.value_or(""), nullptr, false);
+        compared_ = found.is_object() ? version : 0;
+        faults_.clear();
+        if (found.contains("text")) {
+            faults_.push_back({"configuration", "", found.at("text"), found.at("remedy"),
+                               supervision::severity::degraded});
+        }
+        if (found.contains("paths")) {
+            found.at("paths").get_to(paths_);
+        }
+    });
+}
+
+std::vector<supervision::fault> edit_watch::faults() const {
+    return compared_ == env_.core.versions().settled() ? faults_ : decltype(faults_){};
+}
+
+} // namespace lockstep::daemon
