@@ -69,12 +69,12 @@ set(LOCKSTEP_ROOMS
     daemon/base/loop daemon/base/process daemon/base/log daemon/base/xml
     daemon/arbiter daemon/config daemon/placement daemon/cluster/corosync daemon/cluster/store
     daemon/services/mounts daemon/services/steps daemon/services/facts daemon/services/address
-    daemon/fencing daemon/handlers daemon/lint
+    daemon/fencing daemon/handlers
     daemon/pacemaker/cib daemon/pacemaker/fence_handlers daemon/pacemaker/scores daemon/pacemaker/forecast
     daemon/supervision daemon/resource daemon/core
     daemon/lockstepd/control daemon/lockstepd/engines daemon/lockstepd/health daemon/lockstepd
-    daemon/cli/lockstep daemon/cli/cman daemon/cli/doctor daemon/cli/setup daemon/cli/recipe daemon/cli/transfer
-    daemon/cli/versions daemon/cli/disaster_recovery daemon/cli/lockstep_setup
+    daemon/cli/lockstep daemon/cli/cman daemon/cli/doctor daemon/cli/lint daemon/cli/setup daemon/cli/recipe
+    daemon/cli/transfer daemon/cli/versions daemon/cli/disaster_recovery daemon/cli/lockstep_setup
     ocf conf doc/man)
 if(LOCKSTEP_CORE)
   list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/divergence ocf doc/man)

@@ -39,7 +39,7 @@ FUZZERS = {
     "daemon/fencing/cluster_conf.hpp": "fencing/cluster_conf_fuzz.cpp",
     "daemon/fencing/settings.hpp": "fencing/fencing_settings_fuzz.cpp",
     "daemon/pacemaker/forecast/scheduler_report.hpp": "cib/scheduler_report_fuzz.cpp",
-    "daemon/lint/mistakes.hpp": "lint/mistakes_fuzz.cpp",
+    "daemon/cli/lint/mistakes.hpp": "lint/mistakes_fuzz.cpp",
     "daemon/services/steps/collective_unit.hpp": "promoter/collective_unit_fuzz.cpp",
     "daemon/config/service_settings.hpp": "promoter/service_settings_fuzz.cpp",
     "daemon/cli/recipe/recipe.hpp": "recipe/recipe_fuzz.cpp",

@@ -1,6 +1,7 @@
 #include "daemon/lockstepd/node_configuration.hpp"
 
 #include <algorithm>
+#include <sstream>
 #include <utility>
 
 #include <fmt/format.h>
@@ -67,7 +68,7 @@ result<> node_configuration::load(const std::string& text) {
     }
     env_.post(all);
     shutdown_order_.follow(*wanted);
-    warnings_.examine(text, *document);
+    look_for_mistakes(text);
     was_read_ = true;
     return {};
 }
@@ -130,6 +131,31 @@ std::optional<resource_terms> node_configuration::terms_of(const configured_reso
         }
     }
     return terms;
+}
+
+// Nothing waits for these warnings, and nothing else depends on them.
+void node_configuration::look_for_mistakes(const std::string& text) {
+    std::string nodes;
+    for (const corosync::cluster_node& each : env_.cluster.nodes) {
+        nodes += env_.cluster.name_of(each.id) + "\n";
+    }
+    lint_.run(nodes + "\n" + text, [this](const result<std::string>& output) {
+        if (!output) {
+            return log_notice("lockstep.conf was not checked for mistakes: " +
+                              output.error().text());
+        }
+        std::istringstream lines(*output);
+        warnings_.clear();
+        if (std::string summary; std::getline(lines, summary)) {
+            warnings_.push_back(
+                {"configuration", "", summary,
+                 "Run lockstep doctor there, correct the file, and apply or reload it",
+                 supervision::severity::degraded});
+        }
+        for (std::string line; std::getline(lines, line);) {
+            log_notice("warning: " + line);
+        }
+    });
 }
 
 void node_configuration::claim_addresses(const policies& wanted) {

@@ -8,10 +8,10 @@
 #include <vector>
 
 #include "daemon/handlers/rules.hpp"
+#include "daemon/lockstepd/apply_helper.hpp"
 #include "daemon/lockstepd/disk_report.hpp"
 #include "daemon/lockstepd/fencing_service.hpp"
 #include "daemon/lockstepd/resource_table.hpp"
-#include "daemon/lockstepd/settings_warnings.hpp"
 #include "daemon/lockstepd/shutdown_order.hpp"
 #include "daemon/services/steps/address_claims.hpp"
 #include "daemon/supervision/messages.hpp"
@@ -21,8 +21,7 @@ namespace lockstep::daemon {
 class node_configuration {
 public:
     node_configuration(const node_environment& env, fencing_service& fencing)
-        : env_(env), fencing_(fencing), shutdown_order_(env.loop), warnings_(env),
-          address_claims_(env.loop) {}
+        : env_(env), fencing_(fencing), shutdown_order_(env.loop), address_claims_(env.loop) {}
 
     // After an error everything is as it was. The first call may use the last valid drbd.conf.
     result<> read();
@@ -32,7 +31,7 @@ public:
     const handlers::rules& handler_rules() const { return handler_rules_; }
     // The hosts of drbd.conf that corosync does not list.
     const std::vector<supervision::fault>& unknown_hosts() const { return unknown_hosts_; }
-    const std::vector<supervision::fault>& warnings() const { return warnings_.faults(); }
+    const std::vector<supervision::fault>& warnings() const { return warnings_; }
     // These two read drbd.conf as it is now.
     std::set<std::string> resources_with(const std::string& handler) const;
     std::vector<disk_report> reports_on(const std::vector<engines::disk_loss>& lost) const;
@@ -41,6 +40,7 @@ private:
     result<> load(const std::string& text);
     std::optional<resource_terms> terms_of(const configured_resource& configured,
                                            const resource_policy& policy, bool dropped);
+    void look_for_mistakes(const std::string& text);
     void claim_addresses(const policies& wanted);
     bool is_node_address(const std::string& address) const;
     std::optional<unsigned> home_site_of(const configured_resource& configured) const;
@@ -50,7 +50,8 @@ private:
     const node_environment& env_;
     fencing_service& fencing_;
     shutdown_order shutdown_order_;
-    settings_warnings warnings_;
+    apply_helper lint_{env_, "lint"};
+    std::vector<supervision::fault> warnings_;
     services::address_claims address_claims_;
     bool was_read_ = false;
     std::chrono::milliseconds score_delay_{};

@@ -6,6 +6,6 @@ lockstep_program(lockstep-setup
           service_wait.cpp setup_command.cpp system_units.cpp this_host.cpp this_pacemaker.cpp this_setup.cpp
           version_text.cpp
   DEPENDS agent/drbdadm agent/drbdmon daemon/cli/cman daemon/cli/doctor daemon/cli/recipe daemon/cli/setup
-          daemon/cli/transfer daemon/cli/versions daemon/cluster/store daemon/handlers daemon/lint daemon/services/facts
+          daemon/cli/transfer daemon/cli/versions daemon/cluster/store daemon/handlers daemon/cli/lint daemon/services/facts
   LIBRARIES nlohmann_json::nlohmann_json CLI11::CLI11)
 install(TARGETS lockstep-setup RUNTIME DESTINATION lib/lockstep)

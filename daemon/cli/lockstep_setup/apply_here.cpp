@@ -6,15 +6,20 @@
 #include <iostream>
 #include <iterator>
 #include <set>
+#include <span>
+#include <sstream>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <nlohmann/json.hpp>
 
+#include "agent/drbdadm/handlers.hpp"
 #include "agent/drbdadm/last_valid.hpp"
 #include "agent/drbdadm/load.hpp"
+#include "daemon/base/process/printable.hpp"
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/cli/doctor/checks.hpp"
+#include "daemon/cli/lint/agents.hpp"
 #include "daemon/cli/lockstep_setup/apply_engines.hpp"
 #include "daemon/cli/lockstep_setup/apply_steps.hpp"
 #include "daemon/cli/lockstep_setup/installed_version.hpp"
@@ -223,11 +228,39 @@ private:
     nlohmann::json findings_ = nlohmann::json::object();
 };
 
+// The daemon's fencer compares the options of its own agents.
+std::string mistakes_text(const std::string& input, const std::string& file) {
+    constexpr std::size_t listed_max = 20;
+    std::istringstream lines(input);
+    lint::surroundings around{.has_sendmail = drbdadm::can_be_run("sendmail")};
+    for (std::string node; std::getline(lines, node) && !node.empty();) {
+        around.nodes.push_back(node);
+    }
+    const std::string text(std::istreambuf_iterator<char>(lines), {});
+    if (const auto document = settings::parse_document(text, file)) {
+        lint::ask_resource_agents(*document, around);
+    }
+    const auto all = lint::find_mistakes(text, file, around);
+    if (all.empty()) {
+        return {};
+    }
+    std::string printed = printable_line(
+        fmt::format("{}: {}{}", all.front().what.where, all.front().what.what,
+                    all.size() > 1 ? fmt::format(" (and {} more)", all.size() - 1) : ""));
+    for (const lint::mistake& each : std::span(all).first(std::min(all.size(), listed_max))) {
+        printed += "\n" + printable_line(each.what.text());
+    }
+    return printed + "\n";
+}
+
 result<std::string> output_for_input(const apply_here_options& how,
                                      const apply::version_store& store) {
     const std::string input(std::istreambuf_iterator<char>(std::cin), {});
     if (how.action == "task") {
         return run_task_here(input, how.files);
+    }
+    if (how.action == "lint") {
+        return mistakes_text(input, how.files.lockstep);
     }
     if (how.action == "check" || how.action == "store") {
         return apply::decode_version(input).and_then([&](const apply::version& it) {

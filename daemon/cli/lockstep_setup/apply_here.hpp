@@ -19,6 +19,8 @@ struct apply_here_options {
     //   reconnect  connects the links that were given up
     //   finish     completes an interrupted installation
     //   compare    prints the paths of the files, and a warning if they were edited, as JSON
+    //   lint       reads a line for each node, an empty line and a lockstep.conf; prints a
+    //              summary of its likely mistakes, then a line for each of the first ones
     //   task       see node_tasks.hpp
     std::string action;
     setup_files files;

@@ -117,7 +117,7 @@ void add_apply(CLI::App& program, apply_arguments& into) {
     CLI::App* const here = program.add_subcommand("apply-here", "for lockstepd")->group("");
     here->add_option("ACTION", into.here.action)
         ->check(CLI::IsMember({"check", "store", "load", "install", "adjust", "complete",
-                               "reconnect", "finish", "compare", "task"}))
+                               "reconnect", "finish", "compare", "lint", "task"}))
         ->required();
     here->add_option("--drbd-conf", into.here.files.drbd);
     here->add_option("--settings", into.here.files.lockstep);

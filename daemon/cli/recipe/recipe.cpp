@@ -9,8 +9,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/cli/lint/mistakes.hpp"
 #include "daemon/config/secrets.hpp"
-#include "daemon/lint/mistakes.hpp"
 
 namespace lockstep::recipe {
 

@@ -5,7 +5,7 @@
 #include "daemon/base/process/printable.hpp"
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/base/process/shell.hpp"
-#include "daemon/lint/agents.hpp"
+#include "daemon/cli/lint/agents.hpp"
 #include "kernel/base/text_file.hpp"
 
 namespace lockstep::recipe {

@@ -1,1 +1,1 @@
-lockstep_fuzz(mistakes_fuzz SOURCES mistakes_fuzz.cpp DEPENDS daemon/lint)
+lockstep_fuzz(mistakes_fuzz SOURCES mistakes_fuzz.cpp DEPENDS daemon/cli/lint)

@@ -1,1 +1,1 @@
-lockstep_test(mistakes_test SOURCES mistakes_test.cpp DEPENDS daemon/lint daemon/handlers)
+lockstep_test(mistakes_test SOURCES mistakes_test.cpp DEPENDS daemon/cli/lint daemon/handlers)

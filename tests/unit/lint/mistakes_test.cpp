@@ -1,7 +1,7 @@
 // Valid files that do not mean what they seem to.
+#include "daemon/cli/lint/agents.hpp"
 #include "daemon/config/resource_policy.hpp"
 #include "daemon/handlers/rules.hpp"
-#include "daemon/lint/agents.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {

@@ -1,4 +1,4 @@
-#include "daemon/lint/mistakes.hpp"
+#include "daemon/cli/lint/mistakes.hpp"
 
 #include <algorithm>
 #include <utility>

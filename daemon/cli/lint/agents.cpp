@@ -1,4 +1,4 @@
-#include "daemon/lint/agents.hpp"
+#include "daemon/cli/lint/agents.hpp"
 
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/fencing/agent.hpp"
@@ -9,6 +9,7 @@ namespace lockstep::lint {
 namespace {
 
 constexpr std::chrono::seconds meta_data_limit{10};
+constexpr std::size_t meta_data_bytes_max = std::size_t{1} << 20U;
 
 void find_agents(const std::vector<settings::statement>& statements, bool of_fencing,
                  std::set<std::string>& into) {
@@ -21,8 +22,6 @@ void find_agents(const std::vector<settings::statement>& statements, bool of_fen
         find_agents(each.block, of_fencing, into);
     }
 }
-
-} // namespace
 
 std::set<std::string> resource_agents_in(const std::vector<settings::statement>& statements) {
     std::set<std::string> all;
@@ -45,25 +44,26 @@ daemon::program meta_data_program(const std::string& resource_agent) {
 }
 
 // Both kinds of agents describe their parameters in one format.
-void note_meta_data(const std::string& agent, const daemon::child_end& end,
-                    const std::string& printed, surroundings& into) {
+void ask(const std::string& agent, const daemon::program& question, surroundings& into) {
+    const daemon::finished_program done = daemon::run_to_end(question, meta_data_bytes_max);
     into.parameters.erase(agent);
-    if (const auto read = fencing::parse_agent_metadata(printed, agent);
-        read && end.exit_code == 0) {
+    if (const auto read = fencing::parse_agent_metadata(done.output, agent); read && done.good()) {
         for (const auto& [name, parameter] : read->parameters) {
             into.parameters[agent].insert(name);
         }
     }
 }
 
-void ask_agents(const std::vector<settings::statement>& statements, surroundings& into) {
-    const auto ask = [&into](const std::string& agent, const daemon::program& question) {
-        const daemon::finished_program done = daemon::run_to_end(question, meta_data_bytes_max);
-        note_meta_data(agent, done.end, done.output, into);
-    };
+} // namespace
+
+void ask_resource_agents(const std::vector<settings::statement>& statements, surroundings& into) {
     for (const std::string& each : resource_agents_in(statements)) {
-        ask(each, meta_data_program(each));
+        ask(each, meta_data_program(each), into);
     }
+}
+
+void ask_agents(const std::vector<settings::statement>& statements, surroundings& into) {
+    ask_resource_agents(statements, into);
     std::set<std::string> fence_agents;
     for (const settings::statement& each : statements) {
         if (each.name() == "fencing") {
@@ -71,7 +71,7 @@ void ask_agents(const std::vector<settings::statement>& statements, surroundings
         }
     }
     for (const std::string& each : fence_agents) {
-        ask(each, {{each}, "action=metadata\n", {}, meta_data_limit});
+        ask(each, {{each}, "action=metadata\n", {}, meta_data_limit}, into);
     }
 }
 
