@@ -3,8 +3,6 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "daemon/base/process/shell.hpp"
-
 namespace lockstep::handlers {
 
 notice notice_of(const occasion& what, const std::vector<std::string>& done) {
@@ -21,17 +19,6 @@ notice notice_of(const occasion& what, const std::vector<std::string>& done) {
                             "What was done: {}.\n"
                             "What to do now: {}.\n",
                             what.node, what.place(), entry.happened, deeds, advice);
-    return made;
-}
-
-daemon::program delivery_of(const notice& what, const addressee& to) {
-    if (to.by == addressee::way::mail) {
-        return {{"sendmail", "-i", "-t"},
-                fmt::format("To: {}\nSubject: {}\n\n{}", to.to, what.subject, what.text),
-                {}};
-    }
-    daemon::program made = daemon::shell_program(to.to);
-    made.input = what.subject + "\n\n" + what.text;
     return made;
 }
 

@@ -20,39 +20,6 @@ std::vector<step> steps_of(std::span<const action> defaults) {
     return all;
 }
 
-// What one has said is not mixed with what the next one says.
-template <class Value>
-void complete(std::optional<Value>& what, const std::optional<Value>& by) {
-    if (!what) {
-        what = by;
-    }
-}
-
-// `blocks_of` returns a scope's map of the blocks that `key` may name.
-response response_to(const auto& key, const std::string& resource, const rules& by,
-                     auto blocks_of) {
-    std::vector<const response*> in_order;
-    const auto add = [&](const auto& scope) {
-        if (const auto found = blocks_of(scope)->find(key); found != blocks_of(scope)->end()) {
-            in_order.push_back(&found->second);
-        }
-        in_order.push_back(&scope.every);
-    };
-    if (const auto own = by.by_resource.find(resource); own != by.by_resource.end()) {
-        add(own->second);
-    }
-    add(by);
-    response all;
-    for (const response* const each : in_order) {
-        complete(all.notify, each->notify);
-        complete(all.then, each->then);
-        complete(all.otherwise, each->otherwise);
-        complete(all.require, each->require);
-        complete(all.limit, each->limit);
-    }
-    return all;
-}
-
 std::string words_of(const std::vector<step>& steps) {
     std::vector<std::string> all;
     all.reserve(steps.size());
@@ -67,8 +34,7 @@ std::string words_of(const std::vector<step>& steps) {
 } // namespace
 
 plan decide(const occasion& what, const rules& by) {
-    const response said = response_to(what.what, what.resource, by,
-                                      [](const auto& scope) { return &scope.by_handler; });
+    const response said = by.response_to(what.what, what.resource);
     const handler_entry& entry = entry_of(what.what);
     plan made;
     made.require = said.require.value_or(std::vector<std::string>{});
@@ -82,15 +48,6 @@ plan decide(const occasion& what, const rules& by) {
         // The engine does it when the handler has ended, and not before.
         std::erase_if(made.then, [](const step& each) { return each.what == action::detach; });
     }
-    return made;
-}
-
-plan decide_event(const std::string& event, const std::string& resource, const rules& by) {
-    const response said =
-        response_to(event, resource, by, [](const auto& scope) { return &scope.by_event; });
-    plan made;
-    made.notify = said.notify.value_or(std::vector<addressee>{});
-    made.limit = said.limit.value_or(limit_default);
     return made;
 }
 

@@ -21,8 +21,6 @@ struct plan {
 };
 
 plan decide(const occasion& what, const rules& by);
-// One of cluster_events has no actions. `resource` may be empty.
-plan decide_event(const std::string& event, const std::string& resource, const rules& by);
 // While lockstep.conf can't be read: nobody knows what it forbids, so people are told, and that is
 // all.
 plan with_unknown_rules();

@@ -155,7 +155,51 @@ result<> take_section(const statement& from, Scope& into) {
     return {};
 }
 
+// What one has said is not mixed with what the next one says.
+template <class Value>
+void complete(std::optional<Value>& what, const std::optional<Value>& by) {
+    if (!what) {
+        what = by;
+    }
+}
+
+// `blocks_of` returns a scope's map of the blocks that `key` may name.
+response combined_response(const auto& key, const std::string& resource, const rules& by,
+                           auto blocks_of) {
+    std::vector<const response*> in_order;
+    const auto add = [&](const auto& scope) {
+        if (const auto found = blocks_of(scope)->find(key); found != blocks_of(scope)->end()) {
+            in_order.push_back(&found->second);
+        }
+        in_order.push_back(&scope.every);
+    };
+    if (const auto own = by.by_resource.find(resource); own != by.by_resource.end()) {
+        add(own->second);
+    }
+    add(by);
+    response all;
+    for (const response* const each : in_order) {
+        complete(all.notify, each->notify);
+        complete(all.then, each->then);
+        complete(all.otherwise, each->otherwise);
+        complete(all.require, each->require);
+        complete(all.limit, each->limit);
+    }
+    return all;
+}
+
 } // namespace
+
+response rules::response_to(handler what, const std::string& resource) const {
+    return combined_response(what, resource, *this,
+                             [](const auto& scope) { return &scope.by_handler; });
+}
+
+audience rules::audience_of(const std::string& event, const std::string& resource) const {
+    const response said = combined_response(event, resource, *this,
+                                            [](const auto& scope) { return &scope.by_event; });
+    return {said.notify.value_or(std::vector<addressee>{}), said.limit.value_or(limit_default)};
+}
 
 result<rules> read_rules(const std::vector<statement>& document) {
     rules all;

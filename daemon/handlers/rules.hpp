@@ -54,6 +54,12 @@ struct response {
 constexpr std::array<std::string_view, 4> cluster_events = {"failover", "service-failed", "fencing",
                                                             "verdict"};
 
+struct audience {
+    std::vector<addressee> notify; // besides the log
+    std::chrono::seconds limit{};  // for each program
+    friend bool operator==(const audience&, const audience&) = default;
+};
+
 struct rules {
     response every;
     std::map<handler, response> by_handler;
@@ -64,6 +70,10 @@ struct rules {
         std::map<std::string, response> by_event;
     };
     std::map<std::string, of_resource> by_resource;
+
+    response response_to(handler what, const std::string& resource) const;
+    // Of one of cluster_events. `resource` may be empty.
+    audience audience_of(const std::string& event, const std::string& resource) const;
 };
 
 constexpr std::chrono::seconds limit_default{30};

@@ -7,7 +7,7 @@
 
 #include "daemon/base/log/log.hpp"
 #include "daemon/base/process/printable.hpp"
-#include "daemon/handlers/notice.hpp"
+#include "daemon/handlers/notification.hpp"
 #include "daemon/lockstepd/random.hpp"
 
 namespace lockstep::daemon {
@@ -143,7 +143,7 @@ void notifier::watch_services() {
 }
 
 bool notifier::has_addressee(const std::string& event, const std::string& resource) const {
-    return !handlers::decide_event(event, resource, rules_).notify.empty();
+    return !rules_.audience_of(event, resource).notify.empty();
 }
 
 void notifier::watch_verdicts() {
@@ -157,8 +157,7 @@ void notifier::watch_verdicts() {
         return;
     }
     const auto knows_failures = [this](const std::string& name) {
-        return handlers::decide_event("verdict", name, rules_) ==
-               handlers::decide_event("service-failed", name, rules_);
+        return rules_.audience_of("verdict", name) == rules_.audience_of("service-failed", name);
     };
     for (notice& each :
          verdicts_.observe(status::verdicts_of({status_()}, {}, {}, status::reader::anywhere),
@@ -173,9 +172,9 @@ void notifier::deliver_due() {
     if (!due.repeated.empty()) {
         deliveries_.push_back({{std::move(due.repeated), true}, {}});
     }
-    std::vector<std::pair<handlers::plan, std::vector<notice>>> batches;
+    std::vector<std::pair<handlers::audience, std::vector<notice>>> batches;
     for (notice& each : due.fresh) {
-        const handlers::plan how = handlers::decide_event(each.event, each.resource, rules_);
+        const handlers::audience how = rules_.audience_of(each.event, each.resource);
         auto batch = std::ranges::find_if(batches, [&](const auto& other) {
             return other.first == how && other.second.front().event == each.event;
         });
@@ -190,7 +189,7 @@ void notifier::deliver_due() {
 }
 
 // It is done if one addressee has got it, because a repetition would reach that one twice.
-void notifier::deliver(const std::vector<notice>& batch, const handlers::plan& how) {
+void notifier::deliver(const std::vector<notice>& batch, const handlers::audience& how) {
     delivery& made = deliveries_.emplace_back();
     for (const notice& each : batch) {
         made.outcome.ids.insert(each.id);

@@ -11,7 +11,7 @@
 
 #include "daemon/base/process/child_process.hpp"
 #include "daemon/fencing/outcome.hpp"
-#include "daemon/handlers/plan.hpp"
+#include "daemon/handlers/rules.hpp"
 #include "daemon/lockstepd/group_link.hpp"
 #include "daemon/resource/local_resources.hpp"
 #include "daemon/supervision/notice_queue.hpp"
@@ -50,7 +50,7 @@ private:
     void watch_services();
     void watch_verdicts();
     void deliver_due();
-    void deliver(const std::vector<supervision::notice>& batch, const handlers::plan& how);
+    void deliver(const std::vector<supervision::notice>& batch, const handlers::audience& how);
     bool has_addressee(const std::string& event, const std::string& resource) const;
 
     const node_environment& env_;
