@@ -16,7 +16,7 @@ using supervision::notice;
 
 namespace {
 
-// Notices of one event that arrive within it share a mail, because many resources fail together.
+// Notices of one event that arrive within it share a message, because many resources fail together.
 constexpr std::chrono::seconds notifier_interval{1};
 // The state of an engine can change a verdict without any event in the daemon.
 constexpr unsigned ticks_per_verdict = 5;
@@ -98,7 +98,7 @@ void notifier::received(node_id from, const supervision::notices_handled& what) 
 void notifier::tick() {
     tick_.set(notifier_interval);
     std::erase_if(deliveries_, [this](const delivery& each) {
-        return each.running == 0 && group_.send(each.outcome);
+        return each.awaited == 0 && group_.send(each.outcome);
     });
     watch_services();
     watch_verdicts();
@@ -170,7 +170,7 @@ void notifier::watch_verdicts() {
 void notifier::deliver_due() {
     supervision::notice_queue::due_notices due = queue_.take_due();
     if (!due.repeated.empty()) {
-        deliveries_.push_back({{std::move(due.repeated), true}, {}});
+        deliveries_.push_back({{std::move(due.repeated), true}});
     }
     std::vector<std::pair<handlers::audience, std::vector<notice>>> batches;
     for (notice& each : due.fresh) {
@@ -186,34 +186,57 @@ void notifier::deliver_due() {
     for (const auto& [how, batch] : batches) {
         deliver(batch, how);
     }
+    std::erase_if(mails_, [this, now = boot_time()](const auto& each) {
+        const auto& [address, mail] = each;
+        if (mail.batch.due() <= now) {
+            run_program(mail.batch.notices(), {handlers::addressee::way::mail, address}, mail.limit,
+                        mail.parts);
+        }
+        return mail.batch.due() <= now;
+    });
 }
 
-// It is done if one addressee has got it, because a repetition would reach that one twice.
+// A command is a program, which may act on the event. So it is called at once, for each event.
 void notifier::deliver(const std::vector<notice>& batch, const handlers::audience& how) {
-    delivery& made = deliveries_.emplace_back();
+    delivery& made = deliveries_.emplace_back(delivery{{}, how.notify.size()});
     for (const notice& each : batch) {
         made.outcome.ids.insert(each.id);
     }
-    const handlers::notice message = message_of(env_.cluster.name, batch);
-    for (const handlers::addressee& each : how.notify) {
-        program what = handlers::delivery_of(message, each);
-        what.environment.push_back("LOCKSTEP_HANDLER=" + batch.front().event);
-        what.limit = how.limit;
-        const auto ended = [this, &made, subject = message.subject,
-                            where = batch.front().event](const child_end& end) {
-            made.outcome.are_done |= end.exit_code == 0;
-            if (end.exit_code != 0) {
-                log_error(fmt::format("a notification of {} was not delivered: {}: {}", where,
-                                      subject, end.text()));
-            }
-            if (--made.running == 0) {
-                tick_.set({});
-            }
-        };
-        made.programs.push_back(
-            std::make_unique<child_process>(env_.loop, what, child_process::hooks{{}, ended}));
-        ++made.running;
+    for (const handlers::addressee& to : how.notify) {
+        if (to.by == handlers::addressee::way::command) {
+            run_program(batch, to, how.limit, {&made});
+            continue;
+        }
+        unsent_mail& mail = mails_[to.to];
+        mail.parts.push_back(&made);
+        mail.limit = std::max(mail.limit, how.limit);
+        for (const notice& each : batch) {
+            mail.batch.add(each, boot_time());
+        }
     }
+}
+
+// A delivery is done if one addressee has got it, because a repetition would reach that one twice.
+void notifier::run_program(const std::vector<notice>& batch, const handlers::addressee& to,
+                           std::chrono::seconds limit, const std::vector<delivery*>& parts) {
+    const handlers::notice message = message_of(env_.cluster.name, batch);
+    program what = handlers::delivery_of(message, to);
+    what.environment.push_back("LOCKSTEP_HANDLER=" + batch.front().event);
+    what.limit = limit;
+    const auto ended = [this, parts, subject = message.subject,
+                        event = batch.front().event](const child_end& end) {
+        if (end.exit_code != 0) {
+            log_error(fmt::format("a notification of {} was not delivered: {}: {}", event, subject,
+                                  end.text()));
+        }
+        for (delivery* const each : parts) {
+            each->outcome.are_done |= end.exit_code == 0;
+            --each->awaited;
+        }
+        tick_.set({});
+    };
+    parts.front()->programs.push_back(
+        std::make_unique<child_process>(env_.loop, what, child_process::hooks{{}, ended}));
 }
 
 } // namespace lockstep::daemon

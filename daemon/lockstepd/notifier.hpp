@@ -14,6 +14,7 @@
 #include "daemon/handlers/rules.hpp"
 #include "daemon/lockstepd/group_link.hpp"
 #include "daemon/resource/local_resources.hpp"
+#include "daemon/supervision/mail_batch.hpp"
 #include "daemon/supervision/notice_queue.hpp"
 #include "daemon/supervision/verdict_changes.hpp"
 
@@ -37,8 +38,13 @@ public:
 private:
     struct delivery {
         supervision::notices_handled outcome;
-        std::vector<std::unique_ptr<child_process>> programs;
-        std::size_t running = 0;
+        std::size_t awaited = 0; // addressees
+        std::vector<std::unique_ptr<child_process>> programs{};
+    };
+    struct unsent_mail {
+        supervision::mail_batch batch;
+        std::vector<delivery*> parts;
+        std::chrono::seconds limit{};
     };
     struct failures_seen {
         arbiter::trouble::kind failure = arbiter::trouble::kind::none;
@@ -51,6 +57,8 @@ private:
     void watch_verdicts();
     void deliver_due();
     void deliver(const std::vector<supervision::notice>& batch, const handlers::audience& how);
+    void run_program(const std::vector<supervision::notice>& batch, const handlers::addressee& to,
+                     std::chrono::seconds limit, const std::vector<delivery*>& parts);
     bool has_addressee(const std::string& event, const std::string& resource) const;
 
     const node_environment& env_;
@@ -61,6 +69,7 @@ private:
     supervision::notice_queue queue_;
     supervision::notices unsent_; // a new group has not agreed on its format yet
     std::list<delivery> deliveries_;
+    std::map<std::string, unsent_mail> mails_; // by address
     std::map<std::string, failures_seen> failures_;
     supervision::verdict_changes verdicts_;
     bool are_verdicts_stale_ = true;

@@ -241,17 +241,27 @@ def drain_reboots_another_node(it):
     it.until_safe()
 
 
-def fencing_is_notified_once(it):
+def fencing_is_notified_once_and_shares_the_mail_of_its_failover(it):
     with PowerSwitch(it.cluster) as switch:
-        it.apply(it.alpha, it.alpha.run("cat", "/etc/lockstep.conf") +
+        for node in it.nodes:
+            node.write("/usr/local/sbin/sendmail", f"#!/bin/sh\ncat >>{it.shared}/sent\n")
+            node.run("chmod", "+x", "/usr/local/sbin/sendmail")
+        (it.shared / "sent").touch()
+        it.apply(it.alpha, it.alpha.run("cat", "/etc/lockstep.conf").replace("handlers {", "handlers { notify mail admin;") +
                  f"fencing {{ action off; device switch {{ agent fence_power; ip {switch.address}; }} " +
                  "".join(f"node {each.name} {{ device switch; }} " for each in it.nodes) + "}\n")
         it.until_safe()
+        until(lambda: re.findall("resource db: (Safe|Not safe)", (it.shared / "mail").read_text())[-1] == "Safe",
+              "the good verdict has been reported", 40)
+        taken(it, "mail")
         it.gamma.link(False)
         del it.running[it.gamma]
         it.run_on(db="beta", app="beta", web="alpha")
         mailed(it, "resource db: Not safe")
         same(mailed(it, "node gamma was fenced"), 1)
+        mails = until(lambda: [each for each in (it.shared / "sent").read_text().split("To: admin\n")
+                               if "resource db: Not safe" in each], "the mail", 60)
+        has(mails[0], "node gamma was fenced", "resource db: moved from gamma to beta", "resource app: moved")
 
 
 def run():
@@ -274,7 +284,7 @@ def run():
             a_node_with_the_only_good_copy_refuses_or_waits,
             drain_runs_a_command_on_a_free_node_and_waits_for_its_replicas,
             drain_reboots_another_node,
-            fencing_is_notified_once,
+            fencing_is_notified_once_and_shares_the_mail_of_its_failover,
         ], it, is_story=True)
         if failed:
             it.tell_all()

@@ -1,4 +1,5 @@
 // Which daemon delivers a notification, and which changes of a verdict get one.
+#include "daemon/supervision/mail_batch.hpp"
 #include "daemon/supervision/notice_queue.hpp"
 #include "daemon/supervision/verdict_changes.hpp"
 #include "unit/cmocka.hpp"
@@ -138,6 +139,24 @@ void a_reported_failure_is_not_repeated_by_the_verdict(void**) {
                         "Down.Safe.");
 }
 
+void a_mail_waits_for_the_consequences_of_a_failure_but_not_for_ever(void**) {
+    mail_batch mail;
+    mail.add({9, "verdict", "r2", "safe", "", "verdict r2", "Safe"}, second);
+    mail.add({1, "fencing", "", "fenced", "", "fencing n1", "was fenced"}, second);
+    mail.add({2, "failover", "r0", "moved", ""}, 3 * second);
+    mail.add({3, "verdict", "r0", "down", "", "verdict r0", "Not safe, and needs somebody"},
+             6 * second);
+    assert_int_equal(mail.due(), 16 * second);
+    mail.add({4, "failover", "r1", "moved", ""}, 15 * second);
+    mail.add({5, "verdict", "r0", "unsafe", "", "verdict r0", "Not safe"}, 24 * second);
+    assert_int_equal(mail.due(), 31 * second);
+    std::string summaries;
+    for (const notice& each : mail.notices()) {
+        summaries += each.summary + " ";
+    }
+    assert_string_equal(summaries.c_str(), "unsafe fenced moved moved safe ");
+}
+
 } // namespace
 
 int main() {
@@ -148,6 +167,7 @@ int main() {
         cmocka_unit_test(the_attempts_of_a_failed_service_are_one_failure),
         cmocka_unit_test(the_most_urgent_view_comes_first_and_once),
         cmocka_unit_test(a_reported_failure_is_not_repeated_by_the_verdict),
+        cmocka_unit_test(a_mail_waits_for_the_consequences_of_a_failure_but_not_for_ever),
         cmocka_unit_test(only_a_change_that_lasts_is_reported),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
