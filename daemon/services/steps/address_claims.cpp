@@ -1,18 +1,13 @@
 #include "daemon/services/steps/address_claims.hpp"
 
 #include <fcntl.h>
-#include <ifaddrs.h>
 #include <net/if.h>
-#include <netinet/in.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <bit>
 #include <cerrno>
-#include <cstring>
 #include <filesystem>
-#include <memory>
 #include <vector>
 
 #include <fmt/format.h>
@@ -30,40 +25,6 @@ using settings::ip_address;
 
 constexpr std::string_view claim_prefix = "address-";
 constexpr std::chrono::seconds release_again_after{2};
-
-struct local_address {
-    ip_address address;
-    unsigned prefix = 0;
-};
-
-ip_address address_in(const sockaddr& socket) {
-    ip_address made{socket.sa_family == AF_INET6};
-    std::memcpy(
-        made.bytes.data(),
-        reinterpret_cast<const std::byte*>(&socket) +
-            (made.is_ipv6 ? offsetof(sockaddr_in6, sin6_addr) : offsetof(sockaddr_in, sin_addr)),
-        made.bits() / 8);
-    return made;
-}
-
-std::optional<std::vector<local_address>> local_addresses() {
-    ifaddrs* first = nullptr;
-    if (::getifaddrs(&first) != 0) {
-        return std::nullopt;
-    }
-    const std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)> owned(first, &::freeifaddrs);
-    std::vector<local_address> all;
-    for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
-        if (each->ifa_addr != nullptr && each->ifa_netmask != nullptr &&
-            (each->ifa_addr->sa_family == AF_INET || each->ifa_addr->sa_family == AF_INET6)) {
-            all.push_back({address_in(*each->ifa_addr)});
-            for (const std::uint8_t byte : address_in(*each->ifa_netmask).bytes) {
-                all.back().prefix += static_cast<unsigned>(std::popcount(byte));
-            }
-        }
-    }
-    return all;
-}
 
 std::optional<bool> has_address(const std::string& text) {
     const auto all = local_addresses();

@@ -9,6 +9,8 @@
 #include <netpacket/packet.h>
 #include <sys/ioctl.h>
 
+#include <array>
+#include <bit>
 #include <cerrno>
 #include <cstring>
 #include <fstream>
@@ -30,62 +32,63 @@ namespace {
 constexpr std::uint32_t first_service_metric = 0x4c000000;
 constexpr std::uint32_t service_metrics = 0x1000000;
 
-using address_bytes = std::array<std::uint8_t, 16>;
-
-address_bytes network_part(const address_bytes& address, unsigned prefix) {
-    address_bytes made{};
-    for (unsigned bit = 0; bit < prefix; ++bit) {
-        made.at(bit / 8) |= static_cast<std::uint8_t>(address.at(bit / 8) & (0x80U >> bit % 8));
-    }
-    return made;
-}
-
-address_bytes bytes_of(const sockaddr& address) {
-    address_bytes made{};
-    if (address.sa_family == AF_INET) {
-        std::memcpy(made.data(), &reinterpret_cast<const sockaddr_in&>(address).sin_addr,
-                    sizeof(in_addr));
-    } else {
-        std::memcpy(made.data(), &reinterpret_cast<const sockaddr_in6&>(address).sin6_addr,
-                    sizeof(in6_addr));
-    }
-    return made;
-}
-
 } // namespace
+
+using settings::ip_address;
+
+static ip_address address_in(const sockaddr& socket) {
+    ip_address made{socket.sa_family == AF_INET6};
+    std::memcpy(
+        made.bytes.data(),
+        reinterpret_cast<const std::byte*>(&socket) +
+            (made.is_ipv6 ? offsetof(sockaddr_in6, sin6_addr) : offsetof(sockaddr_in, sin_addr)),
+        made.bits() / 8);
+    return made;
+}
+
+std::optional<std::vector<local_address>> local_addresses() {
+    ifaddrs* first = nullptr;
+    if (::getifaddrs(&first) != 0) {
+        return std::nullopt;
+    }
+    const std::unique_ptr<ifaddrs, decltype(&::freeifaddrs)> owned(first, &::freeifaddrs);
+    std::vector<local_address> all;
+    for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
+        if (each->ifa_addr != nullptr && each->ifa_netmask != nullptr &&
+            (each->ifa_addr->sa_family == AF_INET || each->ifa_addr->sa_family == AF_INET6)) {
+            all.push_back({address_in(*each->ifa_addr), each->ifa_name});
+            for (const std::uint8_t byte : address_in(*each->ifa_netmask).bytes) {
+                all.back().prefix += static_cast<unsigned>(std::popcount(byte));
+            }
+        }
+    }
+    return all;
+}
 
 std::string interface_of(const service_address& address) {
     return address_network(address).find_interface();
 }
 
 address_network::address_network(service_address address)
-    : address_(std::move(address)), is_ipv6_(address_.address.find(':') != std::string::npos) {
-    ::inet_pton(is_ipv6_ ? AF_INET6 : AF_INET, address_.address.c_str(), bytes_.data());
-    network_ = network_part(bytes_, address_.prefix);
-}
+    : address_(std::move(address)),
+      ip_(ip_address::from_text(address_.address).value_or(ip_address{})) {}
 
 std::string address_network::find_interface() const {
-    ifaddrs* first = nullptr;
-    if (!address_.interface.empty() || ::getifaddrs(&first) != 0) {
+    if (!address_.interface.empty()) {
         return address_.interface;
     }
-    const std::unique_ptr<ifaddrs, void (*)(ifaddrs*)> owned(first, ::freeifaddrs);
     std::string label;
-    for (const ifaddrs* each = first; each != nullptr; each = each->ifa_next) {
-        if (each->ifa_addr == nullptr ||
-            each->ifa_addr->sa_family != (is_ipv6_ ? AF_INET6 : AF_INET)) {
-            continue;
-        }
-        const address_bytes its = bytes_of(*each->ifa_addr);
-        if (its == bytes_ || (label.empty() && network_part(its, address_.prefix) == network_)) {
-            label = each->ifa_name;
+    for (const local_address& each : local_addresses().value_or(std::vector<local_address>{})) {
+        if (each.address == ip_ ||
+            (label.empty() && each.address.first(address_.prefix) == ip_.first(address_.prefix))) {
+            label = each.label;
         }
     }
     return label.substr(0, label.find(':'));
 }
 
 result<> address_network::prepare() const {
-    if (!is_ipv6_) {
+    if (!ip_.is_ipv6) {
         return promote_secondaries();
     }
     return has_route().and_then([this](bool has_one) {
@@ -94,7 +97,7 @@ result<> address_network::prepare() const {
 }
 
 result<> address_network::release() const {
-    return is_ipv6_ ? change_route(RTM_DELROUTE, 0, ESRCH) : result<>();
+    return ip_.is_ipv6 ? change_route(RTM_DELROUTE, 0, ESRCH) : result<>();
 }
 
 result<> address_network::promote_secondaries() const {
@@ -116,7 +119,7 @@ result<> address_network::promote_secondaries() const {
 
 std::uint32_t address_network::metric() const {
     std::uint32_t sum = 0;
-    for (const std::uint8_t each : bytes_) {
+    for (const std::uint8_t each : ip_.bytes) {
         sum = sum * 257 + each;
     }
     return first_service_metric + sum % service_metrics;
@@ -131,8 +134,8 @@ result<bool> address_network::has_route() const {
     if (!routes) {
         return fail_errno(errno, "cannot read the IPv6 routes");
     }
-    const std::string network =
-        fmt::format("{:02x} {:02x} ", fmt::join(network_, ""), address_.prefix);
+    const std::string network = fmt::format(
+        "{:02x} {:02x} ", fmt::join(ip_.first(address_.prefix).bytes, ""), address_.prefix);
     const std::string interface = find_interface();
     for (std::string line; std::getline(routes, line);) {
         if (!line.starts_with(network) || !line.ends_with(" " + interface)) {
@@ -172,7 +175,7 @@ result<> address_network::change_route(std::uint16_t type, std::uint16_t flags,
     request.route.rtm_protocol = RTPROT_STATIC;
     request.route.rtm_type = RTN_UNICAST;
     request.network_header = {RTA_LENGTH(sizeof request.network), RTA_DST};
-    request.network = network_;
+    request.network = ip_.first(address_.prefix).bytes;
     request.interface_header = {RTA_LENGTH(sizeof request.interface), RTA_OIF};
     request.interface = ::if_nametoindex(find_interface().c_str());
     request.metric_header = {RTA_LENGTH(sizeof request.metric), RTA_PRIORITY};
@@ -195,7 +198,7 @@ result<> address_network::change_route(std::uint16_t type, std::uint16_t flags,
 }
 
 void address_network::announce() const {
-    if (is_ipv6_) {
+    if (ip_.is_ipv6) {
         return;
     }
     const owned_fd link(::socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
@@ -209,8 +212,8 @@ void address_network::announce() const {
     request.ea_hdr = {htons(ARPHRD_ETHER), htons(ETHERTYPE_IP), ETH_ALEN, sizeof(in_addr),
                       htons(ARPOP_REQUEST)};
     std::memcpy(request.arp_sha, own.ifr_hwaddr.sa_data, ETH_ALEN);
-    std::memcpy(request.arp_spa, bytes_.data(), sizeof(in_addr));
-    std::memcpy(request.arp_tpa, bytes_.data(), sizeof(in_addr));
+    std::memcpy(request.arp_spa, ip_.bytes.data(), sizeof(in_addr));
+    std::memcpy(request.arp_tpa, ip_.bytes.data(), sizeof(in_addr));
     sockaddr_ll everybody = {};
     everybody.sll_family = AF_PACKET;
     everybody.sll_protocol = htons(ETHERTYPE_ARP);

@@ -6,13 +6,24 @@
 // with the oldest one, which may be the service address. So this class sets promote_secondaries.
 #pragma once
 
-#include <array>
 #include <cstdint>
+#include <optional>
+#include <vector>
 
+#include "daemon/config/ip_address.hpp"
 #include "daemon/config/service_settings.hpp"
 #include "kernel/base/error.hpp"
 
 namespace lockstep::services {
+
+struct local_address {
+    settings::ip_address address;
+    std::string label; // "eth0:1" is eth0 with a label
+    unsigned prefix = 0;
+};
+
+// None: the kernel's list cannot be read at present.
+std::optional<std::vector<local_address>> local_addresses();
 
 // The interface that the step names, or else the one that has the address, or else the first one in
 // its network. Empty if there is none.
@@ -25,7 +36,7 @@ public:
     // Changes nothing that is already in place. An interface that goes down loses the route.
     result<> prepare() const;
     // Before the address is deleted.
-    result<> prepare_removal() const { return is_ipv6_ ? result<>() : promote_secondaries(); }
+    result<> prepare_removal() const { return ip_.is_ipv6 ? result<>() : promote_secondaries(); }
     // Removes the route. promote_secondaries stays, as another service address may depend on it.
     result<> release() const;
     // Sends a gratuitous ARP request. IPaddr2 does that too, but not if /run is full.
@@ -40,9 +51,7 @@ private:
     std::uint32_t metric() const;
 
     service_address address_;
-    bool is_ipv6_;
-    std::array<std::uint8_t, 16> bytes_{};
-    std::array<std::uint8_t, 16> network_{};
+    settings::ip_address ip_;
 };
 
 } // namespace lockstep::services
