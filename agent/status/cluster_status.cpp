@@ -98,6 +98,7 @@ cluster_status::resource resource_of(const json& from, const node_names& names) 
     take_local_parts(from, resource);
     resource.distant_copies = from.value("distant-copies", std::vector<distant_copy>{});
     resource.needs = from.value("needs", std::vector<std::string>{});
+    resource.apart = from.value("apart", std::vector<std::string>{});
     resource.group = from.value("group", "");
     resource.successor = from.value("successor", "");
     resource.takeover_obstacle = from.value("takeover-obstacle", "");

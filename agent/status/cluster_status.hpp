@@ -80,6 +80,7 @@ struct cluster_status {
         std::optional<pacemaker_forecast> pacemaker{};
         std::vector<distant_copy> distant_copies{};
         std::vector<std::string> needs{}; // the resources that it is `with` or `after`
+        std::vector<std::string> apart{};
         // These three are given only where relations or the spread take part in the placement.
         std::string group{};             // the first resource of its group
         std::string successor{};         // where it would run after the loss of the Primary

@@ -84,6 +84,9 @@ std::string relations_cell(const cluster_status& cluster, const cluster_status::
         const bool is_with = other != nullptr && !of.group.empty() && other->group == of.group;
         all.push_back((is_with ? "with " : "after ") + each);
     }
+    for (const std::string& each : of.apart) {
+        all.push_back("apart " + each);
+    }
     return with_commas(all);
 }
 

@@ -129,6 +129,7 @@ void add_relations(const node_situation& node, std::vector<cluster_status::resou
             continue;
         }
         const arbiter::placement_rules& rules = input.resources[*index].rules;
+        each.apart = rules.apart;
         each.needs = rules.with;
         each.needs.insert(each.needs.end(), rules.after.begin(), rules.after.end());
         const auto primary = input.online_primary(*index);

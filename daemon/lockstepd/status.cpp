@@ -127,6 +127,7 @@ json resource_of(const status_sources& from, const cluster_status::resource& eac
     add_if(each.has_all_hosts.has_value(), "has-all-hosts", each.has_all_hosts.value_or(false));
     add_if(!each.group.empty(), "group", each.group);
     add_if(!each.needs.empty(), "needs", each.needs);
+    add_if(!each.apart.empty(), "apart", each.apart);
     add_if(!each.successor.empty(), "successor", each.successor);
     add_if(!each.takeover_obstacle.empty(), "takeover-obstacle", each.takeover_obstacle);
     if (each.pacemaker) {

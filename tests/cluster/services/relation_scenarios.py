@@ -95,7 +95,7 @@ def status_has_a_row_for_each_resource(it):
     same([" ".join(line.split()) for line in it.beta.on_terminal("lockstep", "status").splitlines()[:6]],
          ["beta: 3 of 3 nodes online; resources: 3 safe", "", "RESOURCE PRIMARY SERVICE REPLICAS RELATIONS VERDICT",
           "app alpha running alpha, beta, gamma with db safe", "db alpha running alpha, beta, gamma - safe",
-          "web beta running alpha, beta, gamma after app safe"])
+          "web beta running alpha, beta, gamma after app, apart db safe"])
     details = it.beta.run("lockstep", "status", "web")
     has(details, "beta: Primary, UpToDate", "Safe: if this node died now")
     expect("db:" not in details, details)
