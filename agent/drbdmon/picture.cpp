@@ -77,13 +77,18 @@ line progress_of(const control::progress_snapshot& progress, std::size_t columns
 
 line row_of(const snapshot& resource, const control::connection_snapshot& connection,
             const volume_snapshot& volume, const std::string& name, look how, std::size_t columns) {
-    constexpr std::size_t others = 9 + 1 + 14 + 1 + 21 + 1;
+    // A row of a mesh names the peer, so a single role there would be taken for that peer's.
+    const std::string roles = resource.is_mesh ? fmt::format("{}/{}", state::name(resource.role),
+                                                             state::name(connection.peer_role))
+                                               : std::string(state::name(resource.role));
+    const std::size_t roles_width = resource.is_mesh ? 19 : 9;
+    const std::size_t others = roles_width + 1 + 14 + 1 + 21 + 1;
     const std::size_t width = columns > others + 8 ? columns - others : 8;
     const std::string disks =
         fmt::format("{}/{}", state::name(volume.state.disk),
                     state::name(connection.peer_device(volume.volume).state.peer_disk));
     return {{padded(name, width) + " ", how},
-            {padded(state::name(resource.role), 9) + " ",
+            {padded(roles, roles_width) + " ",
              resource.role == state::role::primary ? look::strong : look::plain},
             {padded(replication_text(resource, connection, volume.volume), 14) + " ", look::plain},
             {cut(disks, 21), look::plain}};

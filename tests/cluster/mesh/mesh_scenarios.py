@@ -36,7 +36,7 @@ def commands_are_for_all_peers_or_for_the_one_that_is_named(it):
     Resource.write(it.alpha)
     same(peer_devices(it.alpha)["gamma"]["out-of-sync"], 1024)
     ended(it.alpha.try_run("/usr/lib/drbd/check_drbd"), 1, "Not connected: gamma")
-    ended(it.alpha.try_run("drbdmon", "--once"), 0, "r0:beta", "r0:gamma", "StandAlone")
+    ended(it.alpha.try_run("drbdmon", "--once"), 0, "r0:beta", "r0:gamma", "/Unknown", "StandAlone")
     it.alpha.run("drbdadm", "connect", "r0")
     it.all_equal()
 
