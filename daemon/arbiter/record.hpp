@@ -54,6 +54,11 @@ struct resource_record : record_head {
     std::optional<node_id> preferred; // where it was put last by hand
     bool moving = false;              // its primary is to make way for the preferred node
 
+    // A new record has no members, because nobody knows yet who has all writes.
+    bool excludes(node_id node) const {
+        return !removed && !in_sync.empty() && !in_sync.contains(node);
+    }
+
     friend bool operator==(const resource_record&, const resource_record&) = default;
 };
 

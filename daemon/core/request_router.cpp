@@ -71,8 +71,11 @@ void request_router::asked(client_number who, const request& what) {
 
 void request_router::route(client_number who, const request& what, std::optional<node_id> node) {
     switch (what.what) {
-    case verb::current:
-        return node_.out.reply(who, {lacks_writes(what.resource) ? code_not_current : 0, {}});
+    case verb::current: {
+        const auto* const record = node_.arbiter.book().committed_resource(what.resource);
+        return node_.out.reply(
+            who, {record != nullptr && record->excludes(node_.self) ? code_not_current : 0, {}});
+    }
     case verb::init:
     case verb::force_majority:
     case verb::add_node:
@@ -156,13 +159,6 @@ void request_router::route_to_local(client_number who, const request& what) {
     default:
         return fence_peer.asked(who, what);
     }
-}
-
-// A new record has no members, because nobody knows yet who has all writes.
-bool request_router::lacks_writes(const std::string& resource) const {
-    const auto* const record = node_.arbiter.book().committed_resource(resource);
-    return record != nullptr && !record->removed && !record->in_sync.empty() &&
-           !record->in_sync.contains(node_.cluster.self);
 }
 
 void request_router::explain_to(client_number who, const std::string& resource) {

@@ -39,7 +39,6 @@ private:
     void route(client_number who, const request& what, std::optional<node_id> node);
     void route_to_local(client_number who, const request& what);
     void explain_to(client_number who, const std::string& resource);
-    bool lacks_writes(const std::string& resource) const;
 
     node_situation& node_;
     local_resources& resources_;

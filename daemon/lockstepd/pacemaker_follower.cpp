@@ -23,7 +23,7 @@ pacemaker_follower::pacemaker_follower(qb_loop_t* loop, task what)
           look();
       }) {}
 
-bool pacemaker_follower::is_news(const std::string& wishes) const {
+bool pacemaker_follower::is_news(const wish_list& wishes) const {
     return told_ != wishes || (is_written_ && !wishes.empty());
 }
 
@@ -40,7 +40,7 @@ void pacemaker_follower::look() {
     if (!soon_.is_set()) {
         since_ = now;
     }
-    const auto due = since_ + task_.settles_within(told_.value_or(""), *wishes);
+    const auto due = since_ + task_.settles_within(told_.value_or(wish_list{}), *wishes);
     soon_.set(std::max(due - now, std::chrono::steady_clock::duration::zero()));
 }
 
@@ -52,10 +52,13 @@ void pacemaker_follower::run() {
     }
     is_written_ = false;
     told_ = *wishes;
-    child_process::hooks calls;
-    calls.ended = [this](const child_end& end) { ended(end); };
+    std::string lines;
+    for (const auto& [resource, words] : *wishes) {
+        lines += fmt::format("{}{}{}\n", resource, words.empty() ? "" : " ", words);
+    }
     program_ = std::make_unique<child_process>(
-        loop_, program{task_.program, *std::move(wishes), {}, limit}, std::move(calls));
+        loop_, program{task_.program, lines, {}, limit},
+        child_process::hooks{{}, [this](const child_end& end) { ended(end); }});
 }
 
 void pacemaker_follower::ended(const child_end& end) {
@@ -67,10 +70,6 @@ void pacemaker_follower::ended(const child_end& end) {
     if (end.exit_code != nobody_there) {
         log_error(fmt::format("{} are not as they should be: {}", task_.what, end.text()));
     }
-    try_later();
-}
-
-void pacemaker_follower::try_later() {
     told_.reset();
     has_failed_ = true;
     soon_.set(again_after);

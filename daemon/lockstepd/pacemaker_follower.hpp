@@ -9,6 +9,7 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -22,14 +23,15 @@ namespace lockstep::daemon {
 
 class pacemaker_follower {
 public:
+    // The program reads a line for each resource: its name, and then these words.
+    using wish_list = std::map<std::string, std::string>;
     struct task {
         std::string what; // that is to be as it should; for messages
         std::vector<std::string> program;
-        // A line for each resource, for that program's standard input. None: nobody knows yet.
-        std::function<std::optional<std::string>()> wishes;
+        std::function<std::optional<wish_list>()> wishes; // none: nobody knows yet
         // How long a change may take to come together with others, or to be taken back.
         // `told`: before it.
-        std::function<std::chrono::milliseconds(const std::string& told, const std::string& now)>
+        std::function<std::chrono::milliseconds(const wish_list& told, const wish_list& now)>
             settles_within;
     };
 
@@ -41,12 +43,11 @@ public:
 private:
     void run();
     void ended(const child_end& end);
-    void try_later();
-    bool is_news(const std::string& wishes) const;
+    bool is_news(const wish_list& wishes) const;
 
     qb_loop_t* const loop_;
     const task task_;
-    std::optional<std::string> told_;             // what the program was given last, and has done
+    std::optional<wish_list> told_;               // what the program was given last, and has done
     bool is_written_ = false;                     // Pacemaker's configuration, since then
     bool has_failed_ = false;                     // and waits for a while, whatever happens
     std::chrono::steady_clock::time_point since_; // there is something to tell

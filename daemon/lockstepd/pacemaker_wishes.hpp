@@ -20,8 +20,8 @@ public:
     void look_at_scores() { scores_.look(); }
 
 private:
-    std::optional<std::string> constraint_wishes() const;
-    std::optional<std::string> score_wishes() const;
+    std::optional<pacemaker_follower::wish_list> constraint_wishes() const;
+    std::optional<pacemaker_follower::wish_list> score_wishes() const;
 
     const node_environment& env_;
     const engines::event_stream& events_;

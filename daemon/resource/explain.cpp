@@ -233,12 +233,6 @@ cause cause_of_frozen(const known_of_resource& known) {
                                                                     : cause::unanswered;
 }
 
-// Whoever asked for its promotion would be refused.
-bool is_out_of_sync(const known_of_resource& known) {
-    return known.record != nullptr && !known.record->in_sync.empty() &&
-           !known.record->in_sync.contains(known.self);
-}
-
 // It has started anew, and is in sync.
 bool needs_peer(const known_of_resource& known) {
     return known.engine.consistent && !known.engine.connected && known.record != nullptr &&
@@ -310,7 +304,7 @@ cause cause_of(const known_of_resource& known) {
         return cause::elsewhere; // moved by hand
     }
     if (known.by != promotion::self) {
-        if (is_out_of_sync(known)) {
+        if (known.record != nullptr && known.record->excludes(known.self)) {
             return cause::not_in_sync;
         }
         return known.by == promotion::manual ? cause::manual : cause::pacemaker;
