@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "daemon/base/log/log.hpp"
 #include "daemon/lockstepd/status.hpp"
 
 namespace lockstep::daemon {
@@ -27,10 +26,6 @@ blocked_daemon::start(qb_loop_t* loop, const error& conflict,
     made->server_ = *std::move(server);
     log_error(made->reason_);
     return made;
-}
-
-void blocked_daemon::problem(const std::string& what) {
-    log_error(what);
 }
 
 void blocked_daemon::asked(client_number who, const request& what) {

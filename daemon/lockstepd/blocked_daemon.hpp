@@ -6,6 +6,7 @@
 #include <string>
 
 #include "daemon/arbiter/record.hpp"
+#include "daemon/base/log/log.hpp"
 #include "daemon/cluster/corosync/settings_reader.hpp"
 #include "daemon/lockstepd/control/server.hpp"
 
@@ -24,7 +25,7 @@ private:
 
     void asked(client_number who, const request& what) override;
     void left(client_number /*who*/) override {}
-    void problem(const std::string& what) override;
+    void problem(const std::string& what) override { log_error(what); }
 
     std::string reason_;
     std::string status_;

@@ -4,7 +4,6 @@
 
 #include <fmt/format.h>
 
-#include "daemon/base/log/log.hpp"
 #include "daemon/cluster/corosync/device_connection.hpp"
 
 namespace lockstep::daemon {
@@ -46,10 +45,6 @@ void corosync_listener::look_at_device(bool accepts_new) {
     }
     probes_.set_reaches_device(usable != 0);
     env_.post(events::device_connected{usable});
-}
-
-void corosync_listener::problem(const std::string& what) {
-    log_error(what);
 }
 
 } // namespace lockstep::daemon

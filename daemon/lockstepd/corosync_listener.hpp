@@ -2,6 +2,7 @@
 // to the parts that act on a lost node. It also follows the connection to the quorum device.
 #pragma once
 
+#include "daemon/base/log/log.hpp"
 #include "daemon/cluster/corosync/membership.hpp"
 #include "daemon/lockstepd/fencing_service.hpp"
 #include "daemon/lockstepd/node_probes.hpp"
@@ -18,7 +19,7 @@ public:
 
 private:
     void membership(const std::optional<corosync::membership_view>& view) override;
-    void problem(const std::string& what) override;
+    void problem(const std::string& what) override { log_error(what); }
     void poll_device();
     void look_at_device(bool accepts_new);
 

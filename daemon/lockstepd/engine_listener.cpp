@@ -4,17 +4,16 @@
 
 #include <fmt/format.h>
 
-#include "daemon/base/log/log.hpp"
+#include "daemon/lockstepd/disk_report.hpp"
+#include "daemon/lockstepd/resource_table.hpp"
 
 namespace lockstep::daemon {
 
-engine_listener::engine_listener(const node_environment& env,
-                                 const node_configuration& configuration,
-                                 std::function<void()> heard)
-    : env_(env), configuration_(configuration), heard_(std::move(heard)),
+engine_listener::engine_listener(const node_environment& env, std::function<void()> heard)
+    : env_(env), heard_(std::move(heard)),
       handlers_(
           env.loop, env.settings.drbdadm,
-          [this](const std::string& handler) { return configuration_.resources_with(handler); },
+          [this](const std::string& handler) { return resources_with(handler); },
           [this] { return env_.core.book().open(); }),
       events_(env.loop, env.settings.drbdsetup, boot_time, *this) {}
 
@@ -35,14 +34,18 @@ void engine_listener::facts(const std::string& resource, const engines::engine_f
     }
 }
 
-void engine_listener::disks_lost(const std::vector<engines::disk_loss>& what) {
-    for (const disk_report& each : configuration_.reports_on(what)) {
-        log_error(fmt::format("resource {}: {}", each.resource, each.sentence()));
+std::set<std::string> engine_listener::resources_with(const std::string& handler) const {
+    const auto all = resources_with_handler(env_.settings.config_file, env_.own_name(), handler);
+    if (!all) {
+        log_error(fmt::format("no handler {} is called: {}", handler, all.error().text()));
     }
+    return all.value_or(std::set<std::string>{});
 }
 
-void engine_listener::problem(const std::string& what) {
-    log_error(what);
+void engine_listener::disks_lost(const std::vector<engines::disk_loss>& what) {
+    for (const disk_report& each : reports_of(what, env_.settings.config_file, env_.own_name())) {
+        log_error(fmt::format("resource {}: {}", each.resource, each.sentence()));
+    }
 }
 
 } // namespace lockstep::daemon

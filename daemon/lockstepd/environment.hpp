@@ -2,6 +2,8 @@
 // and changes it only by an event.
 #pragma once
 
+#include <sys/random.h>
+
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -9,6 +11,7 @@
 #include "daemon/base/loop/deferred_calls.hpp"
 #include "daemon/cluster/store/state_directory.hpp"
 #include "daemon/core/node_core.hpp"
+#include "kernel/base/check.hpp"
 
 namespace lockstep::daemon {
 
@@ -22,6 +25,13 @@ struct daemon_settings {
     std::uint32_t outdate_limit_ms = 5000;
     std::uint32_t boot_limit_ms = 120'000;
 };
+
+// Never 0, which stands for none.
+inline std::uint64_t random_identity() {
+    std::uint64_t number = 0;
+    LOCKSTEP_CHECK(::getrandom(&number, sizeof number, 0) == sizeof number);
+    return number | 1;
+}
 
 // The daemon owns all of it, and outlives its parts.
 struct node_environment {

@@ -5,7 +5,6 @@
 #include <fmt/format.h>
 
 #include "daemon/arbiter/codec.hpp"
-#include "daemon/base/log/log.hpp"
 
 namespace lockstep::daemon {
 
@@ -48,10 +47,6 @@ void group_link::alone() {
     log_error(
         "corosync is not running, or this daemon is not in its group: no failover is possible");
     responsive_.configured({});
-}
-
-void group_link::problem(const std::string& what) {
-    log_error(what);
 }
 
 void group_link::members_changed(const node_set& members) {

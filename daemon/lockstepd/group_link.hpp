@@ -5,6 +5,7 @@
 #include <functional>
 
 #include "daemon/arbiter/message.hpp"
+#include "daemon/base/log/log.hpp"
 #include "daemon/cluster/corosync/process_group.hpp"
 #include "daemon/config/version.hpp"
 #include "daemon/lockstepd/environment.hpp"
@@ -36,7 +37,7 @@ private:
     void configured(const arbiter::node_set& members) override { responsive_.configured(members); }
     void alone() override;
     void delivered(arbiter::node_id from, const_byte_span bytes) override;
-    void problem(const std::string& what) override;
+    void problem(const std::string& what) override { log_error(what); }
 
     arbiter::instant stall_limit() const;
     void members_changed(const arbiter::node_set& members);

@@ -218,18 +218,4 @@ node_configuration::node_called(const std::vector<std::string>& names) const {
     return std::nullopt;
 }
 
-std::vector<disk_report>
-node_configuration::reports_on(const std::vector<engines::disk_loss>& lost) const {
-    return reports_of(lost, env_.settings.config_file, env_.own_name());
-}
-
-std::set<std::string> node_configuration::resources_with(const std::string& handler) const {
-    auto all = resources_with_handler(env_.settings.config_file, env_.own_name(), handler);
-    if (!all) {
-        log_error(fmt::format("no handler {} is called: {}", handler, all.error().text()));
-        return {};
-    }
-    return *std::move(all);
-}
-
 } // namespace lockstep::daemon

@@ -9,7 +9,6 @@
 
 #include "daemon/handlers/rules.hpp"
 #include "daemon/lockstepd/apply_helper.hpp"
-#include "daemon/lockstepd/disk_report.hpp"
 #include "daemon/lockstepd/fencing_service.hpp"
 #include "daemon/lockstepd/resource_table.hpp"
 #include "daemon/lockstepd/shutdown_order.hpp"
@@ -32,9 +31,6 @@ public:
     // The hosts of drbd.conf that corosync does not list.
     const std::vector<supervision::fault>& unknown_hosts() const { return unknown_hosts_; }
     const std::vector<supervision::fault>& warnings() const { return warnings_; }
-    // These two read drbd.conf as it is now.
-    std::set<std::string> resources_with(const std::string& handler) const;
-    std::vector<disk_report> reports_on(const std::vector<engines::disk_loss>& lost) const;
 
 private:
     result<> load(const std::string& text);

@@ -6,9 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "daemon/base/log/log.hpp"
 #include "daemon/cluster/corosync/settings_reader.hpp"
-#include "daemon/lockstepd/random.hpp"
 #include "daemon/lockstepd/status.hpp"
 #include "daemon/resource/resource_report.hpp"
 #include "kernel/base/text_file.hpp"
@@ -209,11 +207,11 @@ void node_daemon::received(const events::message_received& what) {
 void node_daemon::asked(client_number who, const request& what) {
     if (what.what == verb::status) {
         services_.report_all();
-        server_->reply(who,
-                       {0, status_text({core_, status_of(core_, probes_.for_status()),
-                                        fencing_.fencer().facts(),
-                                        configuration_.reports_on(engines_.stream().lost_disks()),
-                                        probes_.watchdog()})});
+        server_->reply(who, {0, status_text({core_, status_of(core_, probes_.for_status()),
+                                             fencing_.fencer().facts(),
+                                             reports_of(engines_.stream().lost_disks(),
+                                                        settings_.config_file, env_.own_name()),
+                                             probes_.watchdog()})});
     } else if (what.what == verb::history) {
         server_->reply(who, {0, history_text(core_.notes().history())});
     } else if (what.what == verb::log) {
@@ -221,10 +219,6 @@ void node_daemon::asked(client_number who, const request& what) {
     } else {
         post(events::request_received{who, what});
     }
-}
-
-void node_daemon::problem(const std::string& what) {
-    log_error(what);
 }
 
 // --- effects ---

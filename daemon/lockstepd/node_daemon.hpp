@@ -8,6 +8,7 @@
 #include <memory>
 #include <optional>
 
+#include "daemon/base/log/log.hpp"
 #include "daemon/lockstepd/control/server.hpp"
 #include "daemon/lockstepd/corosync_listener.hpp"
 #include "daemon/lockstepd/engine_listener.hpp"
@@ -47,7 +48,7 @@ private:
     void received(const events::message_received& what);
     void asked(client_number who, const request& what) override;
     void left(client_number who) override { post(events::client_left{who}); }
-    void problem(const std::string& what) override;
+    void problem(const std::string& what) override { log_error(what); }
 
     // --- effects ---
     void carry_out(const effects::store_ledger& order);
@@ -83,7 +84,7 @@ private:
     node_configuration configuration_{env_, fencing_};
     std::map<effects::run_task::kind, apply_helper> helpers_;
     notifier notifier_;
-    engine_listener engines_{env_, configuration_, [this] { wishes_.look_at_scores(); }};
+    engine_listener engines_{env_, [this] { wishes_.look_at_scores(); }};
     pacemaker_wishes wishes_{env_, engines_.stream(), configuration_};
     node_probes probes_{env_, {group_, commands_, services_, fencing_, configuration_}};
     corosync_listener corosync_{env_, fencing_, probes_};

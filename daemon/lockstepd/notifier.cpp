@@ -8,7 +8,6 @@
 #include "daemon/base/log/log.hpp"
 #include "daemon/base/process/printable.hpp"
 #include "daemon/handlers/notification.hpp"
-#include "daemon/lockstepd/random.hpp"
 
 namespace lockstep::daemon {
 

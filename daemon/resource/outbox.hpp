@@ -21,13 +21,13 @@ public:
     // --- for the parts of the core ---
 
     arbiter::instant now() const { return now_; } // the time of the event
-    void add(effect what);
+    void add(effect what) { effects_.push_back(std::move(what)); }
     void run(const std::string& resource, arbiter::engine_command what, command_call ended);
     void run(effects::run_task::kind what, std::string input, task_call ended);
-    void reply(client_number who, answer what);
+    void reply(client_number who, answer what) { add(effects::reply{who, std::move(what)}); }
     void refuse(client_number who, std::string why) { reply(who, {1, std::move(why)}); }
-    void note(std::string line);
-    void problem(std::string line);
+    void note(std::string line) { add(effects::log{false, std::move(line)}); }
+    void problem(std::string line) { add(effects::log{true, std::move(line)}); }
     // local_resources::timer() is called then at the latest.
     void wake_resources_at(arbiter::instant when) { wakes_ = std::min(wakes_, when); }
     // Something has changed that other daemons are told, or that a request waits for.
@@ -41,7 +41,7 @@ public:
     arbiter::instant resources_wake() const { return wakes_; }
     void clear_wake() { wakes_ = arbiter::never; }
     bool take_change() { return std::exchange(has_changed_, false); }
-    std::vector<effect> take_effects();
+    std::vector<effect> take_effects() { return std::exchange(effects_, {}); }
 
 private:
     arbiter::instant now_ = 0;
