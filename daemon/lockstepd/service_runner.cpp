@@ -43,23 +43,22 @@ void service_runner::carry_out(const effects::order_services& order) {
 }
 
 void service_runner::replace(const std::string& resource, const service_steps& steps) {
-    services::service_chain::hooks calls;
-    calls.running = [this, resource] { report_later(resource, chain_state::running); };
-    calls.stopped = [this, resource] { report_later(resource, chain_state::stopped); };
-    calls.failed = [this, resource](const auto& how) { report_later(resource, {}, how); };
-    calls.moved = [this, resource] { report_later(resource); };
-    calls.said = [resource](const std::string& line) {
+    const auto changed = [this, resource](std::optional<chain_state> end) {
+        report_later(resource, end);
+    };
+    const auto log = [resource](const std::string& line) {
         log_notice(fmt::format("resource {}: {}", resource, line));
     };
-    all_[resource] = {std::make_unique<services::service_chain>(env_.loop, steps, std::move(calls)),
+    all_[resource] = {std::make_unique<services::service_chain>(env_.loop, steps, changed, log),
                       std::make_unique<services::device_sync>(env_.loop, resource, steps)};
 }
 
 // The core may answer by replacing the chain, which must have returned by then. The facts are read
 // last, so that they never predate an order. A failure counts even if an order has followed it.
-void service_runner::report_later(const std::string& resource, std::optional<chain_state> end,
-                                  std::optional<services::chain_failure> failure) {
-    env_.deferred.add([this, resource, end, failure = std::move(failure)] {
+void service_runner::report_later(const std::string& resource, std::optional<chain_state> end) {
+    const auto failure =
+        end == chain_state::failed ? all_.at(resource).chain->facts().failure : std::nullopt;
+    env_.deferred.add([this, resource, end, failure] {
         if (const auto found = all_.find(resource); found != all_.end()) {
             services::chain_facts now = found->second.chain->facts();
             now.failure = failure;

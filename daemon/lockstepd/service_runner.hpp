@@ -27,8 +27,7 @@ private:
     };
 
     void replace(const std::string& resource, const service_steps& steps);
-    void report_later(const std::string& resource, std::optional<services::chain_state> end = {},
-                      std::optional<services::chain_failure> failure = {});
+    void report_later(const std::string& resource, std::optional<services::chain_state> end = {});
 
     const node_environment& env_;
     std::map<std::string, resource_services> all_;

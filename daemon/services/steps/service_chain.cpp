@@ -20,13 +20,14 @@ bool is_end(chain_state state) {
 
 } // namespace
 
-service_chain::service_chain(qb_loop_t* loop, std::vector<service_step> steps, hooks calls)
-    : steps_(std::move(steps)), calls_(std::move(calls)), sequence_(steps_),
-      next_(loop, [this] { go_on(); }) {
+service_chain::service_chain(qb_loop_t* loop, std::vector<service_step> steps, on_change changed,
+                             std::function<void(const std::string&)> log)
+    : steps_(std::move(steps)), changed_(std::move(changed)), log_(std::move(log)),
+      sequence_(steps_), next_(loop, [this] { go_on(); }) {
     for (std::size_t at = 0; at < steps_.size(); ++at) {
         step_runner::hooks runner_hooks;
         runner_hooks.ended = [this, at](verb what, const step_end& how) { ended(at, what, how); };
-        runner_hooks.said = calls_.said;
+        runner_hooks.said = log_;
         runner_hooks.may_have_failed = [this, at] {
             sequence_.monitor_now(at);
             next_.set({});
@@ -66,13 +67,12 @@ void service_chain::ended(std::size_t step, verb what, const step_end& how) {
     const step_facts& now = sequence_.at(step);
     if (how.how == step_end::kind::done) {
         if (what != verb::look) {
-            calls_.said(
-                fmt::format("{} {}", now.name, what == verb::start ? "runs" : "is stopped"));
+            log_(fmt::format("{} {}", now.name, what == verb::start ? "runs" : "is stopped"));
         }
     } else if (now.state == step_state::failed) {
-        calls_.said(fmt::format("{} failed: {}", now.name, how.reason));
+        log_(fmt::format("{} failed: {}", now.name, how.reason));
     } else if (how.how == step_end::kind::impossible) {
-        calls_.said(fmt::format("{} can't be started here: {}", now.name, how.reason));
+        log_(fmt::format("{} can't be started here: {}", now.name, how.reason));
     }
     next_.set({});
 }
@@ -90,20 +90,9 @@ void service_chain::go_on() {
 }
 
 void service_chain::tell(chain_state now) {
-    const bool is_new = std::exchange(told_, now) != now || is_asked_;
-    if (!is_end(now) && is_new && calls_.moved) {
-        calls_.moved();
-    }
-    if (!is_end(now) || !is_new) {
-        return;
-    }
-    is_asked_ = false;
-    if (now == chain_state::running) {
-        calls_.running();
-    } else if (now == chain_state::stopped) {
-        calls_.stopped();
-    } else {
-        calls_.failed(*sequence_.failure());
+    if (std::exchange(told_, now) != now || is_asked_) {
+        is_asked_ &= !is_end(now);
+        changed_(is_end(now) ? std::optional(now) : std::nullopt);
     }
 }
 

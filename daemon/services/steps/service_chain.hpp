@@ -24,23 +24,16 @@ class service_chain {
 public:
     using instant = step_sequence::instant;
 
-    // Called by the loop only, never from within start() or stop(). They may call these two, but
-    // not destroy the chain.
-    struct hooks {
-        // All steps run; again when one was restarted.
-        std::function<void()> running;
-        // Nothing runs: the device is free.
-        std::function<void()> stopped;
-        // What runs goes on, and nothing is done until the next start() or stop().
-        std::function<void(const chain_failure&)> failed;
-        // It has entered any other state. This one is optional.
-        std::function<void()> moved;
-        // A line for the log.
-        std::function<void(const std::string&)> said;
-    };
+    // It is called by the loop only, after each change of the state, and must not destroy the
+    // chain. `end` is empty, or one of these:
+    //   running  all steps run; again when one was restarted
+    //   stopped  nothing runs, so the device is free
+    //   failed   what runs goes on, and nothing is done until the next start() or stop()
+    using on_change = std::function<void(std::optional<chain_state> end)>;
 
     // Without steps it runs as soon as it is started.
-    service_chain(qb_loop_t* loop, std::vector<service_step> steps, hooks calls);
+    service_chain(qb_loop_t* loop, std::vector<service_step> steps, on_change changed,
+                  std::function<void(const std::string&)> log);
     // Leaves the services as they are; a start or stop under way is killed.
     ~service_chain();
     service_chain(const service_chain&) = delete;
@@ -68,7 +61,8 @@ private:
     void tell(chain_state now);
 
     const std::vector<service_step> steps_;
-    const hooks calls_;
+    const on_change changed_;
+    const std::function<void(const std::string&)> log_;
     step_sequence sequence_;
     std::vector<std::unique_ptr<step_runner>> runners_; // of each step
     chain_state told_ = chain_state::unknown;

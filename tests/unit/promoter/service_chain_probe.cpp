@@ -64,14 +64,17 @@ int main(int count, char** arguments) {
     }
     qb_loop_t* const loop = qb_loop_create();
     {
-        service_chain::hooks calls;
-        calls.running = [] { print("running"); };
-        calls.stopped = [] { print("stopped"); };
-        calls.failed = [](const chain_failure& failure) {
-            print(fmt::format("failed {}: {}", failure.step, failure.reason));
-        };
-        calls.said = [](const std::string& line) { print("said " + line); };
-        service_chain chain(loop, *std::move(steps), std::move(calls));
+        service_chain chain(
+            loop, *std::move(steps),
+            [&chain](std::optional<chain_state> end) {
+                if (const auto failure = chain.facts().failure;
+                    failure && end == chain_state::failed) {
+                    print(fmt::format("failed {}: {}", failure->step, failure->reason));
+                } else if (end) {
+                    print(std::string(name_of(*end)));
+                }
+            },
+            [](const std::string& line) { print("said " + line); });
         ::fcntl(STDIN_FILENO, F_SETFL, O_NONBLOCK);
         std::string unfinished;
         const daemon::watched_descriptor input(loop, STDIN_FILENO, [&] {
