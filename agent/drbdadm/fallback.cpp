@@ -90,6 +90,19 @@ std::optional<config::file_snapshot> fallback_for(const session& run, const std:
                : std::nullopt;
 }
 
+std::optional<std::string> section_of_renamed(const session& run) {
+    const char* const resource = std::getenv("LOCKSTEP_RESOURCE");
+    const char* const minor = std::getenv("DRBD_MINOR");
+    if (run.request.what->action != action::handler || resource == nullptr || minor == nullptr ||
+        run.request.names != std::vector<std::string>{resource} ||
+        config::find_target(run.doc, resource).owner != nullptr) {
+        return std::nullopt;
+    }
+    const config::resource* const owner =
+        config::find_minor(run.doc, fmt::format("minor-{}", minor)).owner;
+    return owner != nullptr ? std::optional(owner->name) : std::nullopt;
+}
+
 void save_if_applied(const session& run) {
     if (::geteuid() != 0 || run.dry() || !reads_whole_file(run.request) || !run.found.usable() ||
         !is_command(run, {"up", "adjust", "adjust-with-progress", "new-resource", "attach",

@@ -14,6 +14,10 @@ namespace lockstep::drbdadm {
 std::optional<config::file_snapshot> fallback_for(const session& run, const std::string& file,
                                                   bool is_loaded);
 
+// Between `drbdsetup rename-resource` and the edit of the file, the engine calls its handlers with
+// a name that the file lacks. Returns the name of the section that has the minor of such a call.
+std::optional<std::string> section_of_renamed(const session& run);
+
 // After the command. A failure is a warning.
 void save_if_applied(const session& run);
 

@@ -464,6 +464,9 @@ int run_request_of(const request& asked, const config::version_numbers& driver) 
     if (const auto loaded = load_file_or_copy(run); !loaded) {
         return failed(run, loaded.error());
     }
+    if (const auto section = section_of_renamed(run)) {
+        run.request.names = {*section};
+    }
     run.runner = runner(settings_of(run.request, run.doc.global));
     warn_of_missing_handlers(run);
     const int code = perform_request(run);

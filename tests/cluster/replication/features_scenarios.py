@@ -93,6 +93,11 @@ def a_resource_is_renamed_under_load(hosts):
         alpha.run("drbdsetup", "restart-engine", "web")
         load.goes_on()
         expect(alpha.run("drbdsetup", "status", "web").startswith("web role:Primary"), "the next engine has the name")
+        # The file and the engine cannot get the name at one moment, and a resync in between calls handlers.
+        alpha.shell("sed -i 's/resource web /resource r0 /' /etc/drbd.conf && drbdsetup restart-engine web")
+        load.goes_on()
+        until(lambda: alpha.run("drbdsetup", "status", "web").count("peer-disk:UpToDate") == hosts.count - 1,
+              "the peers are in sync while the names differ", 40)
         rename("web", "r0")
         load.goes_on()
     until(lambda: "new_name:r0" in alpha.run("cat", "/tmp/events"), "the second event")
