@@ -109,6 +109,11 @@ private:
     }
     using core_host::carry_out;
     void carry_out(const daemon::effects::order_services& order) override;
+    void carry_out(const daemon::effects::log& order) override {
+        if (std::getenv("LOCKSTEP_VERBOSE") != nullptr) {
+            fmt::print("{:.3f} n{}: {}\n", static_cast<double>(now()) / second, id_, order.line);
+        }
+    }
     void carry_out(const daemon::effects::run_task& order) override;
     result<std::string> output_of(const daemon::effects::run_task& order);
 

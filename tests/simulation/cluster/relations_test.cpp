@@ -1,5 +1,5 @@
 // Related resources in a simulated cluster: stories, and seeded histories of faults and commands.
-// LOCKSTEP_SEEDS=FIRST-LAST chooses other histories.
+// LOCKSTEP_SEEDS=FIRST-LAST chooses other histories, and LOCKSTEP_VERBOSE=1 prints the logs.
 #include <algorithm>
 #include <cstdio>
 #include <cstdlib>
