@@ -11,13 +11,13 @@ namespace lockstep::placement {
 namespace {
 
 // The options that `prefer` leaves open, as a number of leading entries.
-std::size_t equally_good(const std::vector<node_option>& options) {
+std::size_t equally_good(const std::vector<node_option>& options, bool moves_back) {
     const node_option& best = options.front();
     const auto is_equal = [&best](const node_option& each) {
         return each.count == best.count && each.rank == best.rank;
     };
-    // A manual move has overridden `prefer`.
-    if (options.size() > 1 && options[1].rank < best.rank) {
+    // A manual move has overridden `prefer`, or move-back would leave any other node at once.
+    if ((options.size() > 1 && options[1].rank < best.rank) || (best.is_preferred && moves_back)) {
         return 1;
     }
     return static_cast<std::size_t>(std::ranges::find_if_not(options, is_equal) - options.begin());
@@ -70,6 +70,11 @@ private:
         return judge_.first_of(all_.groups[at]).rules.is_spread;
     }
 
+    std::size_t open_options(std::size_t at) const {
+        return equally_good(outcomes_[at].options,
+                            judge_.first_of(all_.groups[at]).rules.moves_back);
+    }
+
     void assign(std::size_t at, std::optional<node_id> node) {
         group_outcome& outcome = outcomes_[at];
         outcome.options.clear();
@@ -104,7 +109,7 @@ private:
             for (const node_option& each : options) {
                 items[at].nodes.push_back(each.node);
             }
-            const auto open = is_spread(groups[at]) ? equally_good(options) : 0;
+            const auto open = is_spread(groups[at]) ? open_options(groups[at]) : 0;
             std::stable_sort(
                 items[at].nodes.begin(),
                 items[at].nodes.begin() + static_cast<std::ptrdiff_t>(open),
@@ -127,7 +132,7 @@ private:
             const std::vector<node_option>& options = outcomes_[each].options;
             const std::string& name = judge_.first_of(all_.groups[each]).name;
             std::vector<priced_node>& nodes = items.emplace_back();
-            for (std::size_t at = 0, end = equally_good(options); at < end; ++at) {
+            for (std::size_t at = 0, end = open_options(each); at < end; ++at) {
                 nodes.push_back({options[at].node, cost_of(name, options[at].node, at)});
             }
         }

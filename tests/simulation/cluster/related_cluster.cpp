@@ -110,6 +110,9 @@ private:
     using core_host::carry_out;
     void carry_out(const daemon::effects::order_services& order) override;
     void carry_out(const daemon::effects::log& order) override {
+        // Nodes that pass a resource to and fro may need no time for that, and start nothing.
+        cluster_.require(++lines_logged_ < 100 * (10 + replicas.size()),
+                         "a daemon never comes to rest");
         if (std::getenv("LOCKSTEP_VERBOSE") != nullptr) {
             fmt::print("{:.3f} n{}: {}\n", static_cast<double>(now()) / second, id_, order.line);
         }
@@ -120,6 +123,7 @@ private:
     related_cluster& cluster_;
     const node_id id_;
     std::uint64_t life_ = 0;
+    std::size_t lines_logged_ = 0;
     daemon::installed_version installed_;
     bool installation_hangs_ = false;
     std::optional<daemon::effects::run_task> hung_installation_;

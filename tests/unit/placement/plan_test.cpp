@@ -241,6 +241,9 @@ cluster random_cluster(std::mt19937& random) {
         each.rules.is_spread = random() % 2 == 0;
         each.rules.moves_back = random() % 4 == 0;
         each.record.in_sync.erase(random() % 8);
+        if (const node_id node = random() % 8; all.members.contains(node)) {
+            each.record.preferred = node; // by an earlier manual move
+        }
         for (replica& its : each.replicas) {
             its.rank = random() % 4 == 0 ? 1 : 0;
         }
