@@ -1,8 +1,6 @@
 #include "daemon/lockstepd/health/network_probe.hpp"
 
-#include <net/if.h>
 #include <netdb.h>
-#include <sys/ioctl.h>
 
 #include <cerrno>
 #include <cstring>
@@ -35,14 +33,6 @@ bool host_probe::poll() {
         is_answered |= outcome == ECONNREFUSED;
     }
     return is_answered;
-}
-
-bool has_carrier(const std::string& interface) {
-    const owned_fd socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-    ifreq request = {};
-    interface.copy(request.ifr_name, sizeof request.ifr_name - 1);
-    return !socket.valid() || (::ioctl(socket.get(), SIOCGIFFLAGS, &request) == 0 &&
-                               (request.ifr_flags & IFF_RUNNING) != 0);
 }
 
 } // namespace lockstep::probes

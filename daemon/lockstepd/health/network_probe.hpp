@@ -29,6 +29,4 @@ private:
     std::array<owned_fd, 2> sockets_;
 };
 
-bool has_carrier(const std::string& interface);
-
 } // namespace lockstep::probes

@@ -138,7 +138,7 @@ void resource_watch::examine_interfaces(const daemon::local_resource& resource) 
     const auto& steps = resource.terms().policy.services;
     const auto lost = std::ranges::find_if(steps, [&](const services::service_step& each) {
         return each.address && resource.terms().has_disk &&
-               !has_carrier(services::interface_of(*each.address));
+               !services::has_carrier(services::interface_of(*each.address));
     });
     carrier_lost_ =
         lost == steps.end() ? arbiter::never : std::min(carrier_lost_, daemon::boot_time());

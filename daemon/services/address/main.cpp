@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <cstdio>
 #include <thread>
+#include <utility>
 
 #include "agent/drbdsetup/engine_client.hpp"
 #include "daemon/config/service_settings.hpp"
@@ -62,6 +63,7 @@ bool note_round(int lock_file) {
 
 int guard(const std::string& resource, daemon::kernel_address& address,
           const services::address_network& network, int lock_file) {
+    bool was_reachable = false;
     while (note_round(lock_file)) {
         const auto asked = steady_clock::now();
         const bool is_confirmed = is_still_primary(resource);
@@ -73,6 +75,12 @@ int guard(const std::string& resource, daemon::kernel_address& address,
         }
         if (is_confirmed) {
             (void)network.prepare(); // the daemon's monitor does the same, and logs an error
+        }
+        // The clients have missed an announcement that was made without a link.
+        const bool is_reachable =
+            is_confirmed && left > 0s && services::has_carrier(network.find_interface());
+        if (!std::exchange(was_reachable, is_reachable) && is_reachable) {
+            network.announce();
         }
         std::this_thread::sleep_until(asked + (is_confirmed ? 750ms : 250ms));
     }

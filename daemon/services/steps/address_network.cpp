@@ -65,6 +65,14 @@ std::optional<std::vector<local_address>> local_addresses() {
     return all;
 }
 
+bool has_carrier(const std::string& interface) {
+    const owned_fd socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    ifreq request = {};
+    interface.copy(request.ifr_name, sizeof request.ifr_name - 1);
+    return !socket.valid() || (::ioctl(socket.get(), SIOCGIFFLAGS, &request) == 0 &&
+                               (request.ifr_flags & IFF_RUNNING) != 0);
+}
+
 std::string interface_of(const service_address& address) {
     return address_network(address).find_interface();
 }

@@ -29,6 +29,8 @@ std::optional<std::vector<local_address>> local_addresses();
 // its network. Empty if there is none.
 std::string interface_of(const service_address& address);
 
+bool has_carrier(const std::string& interface);
+
 class address_network {
 public:
     explicit address_network(service_address address);
