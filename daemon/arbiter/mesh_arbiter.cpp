@@ -164,6 +164,7 @@ role_arbiter::reason mesh_arbiter::next_step() {
             if (std::holds_alternative<join_by_quorum>(*due)) {
                 joined_until_ = ports_.now() + mesh_command_again_after;
             }
+            proposed_resignation_ = std::holds_alternative<resign>(*due);
             proposed_ = ports_.propose(*due);
             return reason::commit;
         }

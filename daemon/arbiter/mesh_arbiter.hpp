@@ -34,7 +34,9 @@ public:
 
     reason waits_for() const override { return waits_for_; }
     bool is_promoting() const override { return role_.is_commanded(); }
-    bool resigns_by_hand() const override { return role_.is_demoted_by_hand(); }
+    bool is_resigning() const override {
+        return role_.is_demoted_by_hand() || (proposed_ && proposed_resignation_);
+    }
     bool may_follow_peer() const override { return false; }
 
 private:
@@ -53,7 +55,8 @@ private:
     resource_settings settings_;
     resource_ports& ports_;
     std::optional<engine_facts> engine_;
-    bool proposed_ = false; // and not judged, or not committed yet
+    bool proposed_ = false;             // and not judged, or not committed yet
+    bool proposed_resignation_ = false; // that is what the last proposal was
     role_change role_;
     bool asked_to_step_down_ = false;
     bool parting_ = false;

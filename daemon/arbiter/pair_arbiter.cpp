@@ -545,6 +545,7 @@ void pair_arbiter::wake_at(instant when) {
 
 void pair_arbiter::propose(const change& what) {
     wait_for(reason::commit);
+    proposed_resignation_ = std::holds_alternative<resign>(what);
     proposed_ = ports_.propose(what);
 }
 

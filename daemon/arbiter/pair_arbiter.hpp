@@ -67,7 +67,9 @@ public:
 
     reason waits_for() const override { return waits_for_; }
     bool is_promoting() const override { return role_.is_commanded(); }
-    bool resigns_by_hand() const override { return role_.is_demoted_by_hand(); }
+    bool is_resigning() const override {
+        return role_.is_demoted_by_hand() || (proposed_ && proposed_resignation_);
+    }
     bool may_follow_peer() const override;
 
 private:
@@ -107,7 +109,8 @@ private:
     fence_questions questions_;
     lost_peer peer_;
     peer_link link_;
-    bool proposed_ = false; // and not judged, or not committed yet
+    bool proposed_ = false;             // and not judged, or not committed yet
+    bool proposed_resignation_ = false; // that is what the last proposal was
     role_change role_;
     instant fence_again_at_ = never; // a peer that could not be turned off
     bool had_good_disk_ = false;     // since its promotion, as far as this daemon has seen

@@ -60,8 +60,8 @@ public:
     virtual reason waits_for() const = 0;
     // It was told to promote the engine, and that has not ended: the device may not be there yet.
     virtual bool is_promoting() const = 0;
-    // A person has demoted the engine, and the record may not say so yet.
-    virtual bool resigns_by_hand() const = 0;
+    // The record is about to lose this node as its Primary, with a hold if a person has demoted it.
+    virtual bool is_resigning() const = 0;
     // Its disk has what was flushed, and that is enough once the peer has lost its power, too.
     virtual bool may_follow_peer() const = 0;
 };

@@ -19,9 +19,11 @@ struct local_situation {
     bool asked_to_promote = false; // by a person who waits for it
     bool asked_to_demote = false;  // likewise; or the node is about to leave
     bool leaves = false;           // the node is about to be switched off
-    bool resigns = false;          // demoted by a person: the hold is on its way into the record
-    bool was_wanted = false;       // as want_primary() was told last
-    bool was_served = false;       // its services were to run until now
+    // The record still names this node, but will not. A node that wanted the role for that reason
+    // would claim it again, and resign again, for ever.
+    bool resigns = false;
+    bool was_wanted = false; // as want_primary() was told last
+    bool was_served = false; // its services were to run until now
 };
 
 struct duty {

@@ -242,7 +242,7 @@ placement::local_situation local_resource::situation() const {
     now.asked_to_demote = !demoting_.empty() || (leaving() != departure::none && !is_kept());
     now.leaves = leaving() == departure::leaves;
     const auto* const role = node_.arbiter.resource(name());
-    now.resigns = role != nullptr && role->resigns_by_hand() && (now.holds || !now.decided);
+    now.resigns = role != nullptr && role->is_resigning() && (now.holds || !now.decided);
     now.was_wanted = state_.goal() == resource_goal::promote;
     now.was_served = is_to_serve();
     return now;

@@ -242,7 +242,7 @@ std::string run_history(std::uint64_t seed, const std::string& settings) {
 
 void no_history_violates_a_relation_circles_or_leaves_a_resource_down(void**) {
     unsigned long first = 1;
-    unsigned long last = 400;
+    unsigned long last = 600;
     if (const char* const seeds = std::getenv("LOCKSTEP_SEEDS")) {
         char* end = nullptr;
         first = last = std::strtoul(seeds, &end, 10);
