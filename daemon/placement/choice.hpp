@@ -13,6 +13,7 @@ namespace lockstep::placement {
 using arbiter::node_id;
 using arbiter::node_set;
 
+// group_judge.hpp decides the reasons to move, and lists their order.
 enum class rule : std::uint8_t {
     by_hand,     // nothing is placed by itself
     held,        // nor this one, for now

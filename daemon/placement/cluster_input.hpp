@@ -21,7 +21,7 @@ struct replica {
     std::uint32_t rank = 0;
     bool is_primary = false;
     service_state services = service_state::none;
-    bool is_doubted = false; // it is able, but the services failed at their last attempt there
+    bool is_doubted = false; // a standby with a warning, such as a failed start
     bool is_pinned = false;
 };
 

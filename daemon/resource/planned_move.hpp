@@ -1,6 +1,6 @@
-// A move that an administrator or `move-back` has asked of a healthy Primary. If the Primary cannot
-// give up its device, it cancels the move and keeps the services, until a move is requested again.
-// Sans I/O.
+// A move of a healthy Primary, for an administrator, `move-back`, `with` or `apart`. If the Primary
+// cannot give up its device, it cancels the move and keeps the services, until a move is requested
+// again. Sans I/O.
 #pragma once
 
 #include <optional>

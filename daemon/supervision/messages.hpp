@@ -36,7 +36,7 @@ constexpr instant recovery_shown_for = 60 * second;
 enum class fault_cause : std::uint8_t { other, move_cancelled, disk_hangs };
 
 struct fault {
-    std::string part;     // one of the words that lockstep(8) lists
+    std::string part;     // one of the words that lockstepd(8) lists
     std::string resource; // empty: it concerns the whole node
     std::string text;
     std::string remedy{};
