@@ -170,10 +170,23 @@ node_health cluster_health::own_health() const {
     return own;
 }
 
-supervision::fencing_outlook cluster_health::fencing_of(node_id target) const {
+fencing_outlook cluster_health::fencing_of(node_id target) const {
     node_set survivors = node_.arbiter.book().members();
     survivors.erase(target);
-    return supervision::fencing_outlook_of(node_.cluster.name_of(target), survivors, reports_);
+    const std::string name = node_.cluster.name_of(target);
+    fencing_outlook made{.is_complete = !survivors.empty(), .has_means = !survivors.empty()};
+    for (const node_id each : survivors) {
+        const auto reported = reports_.find(each);
+        if (reported == reports_.end() || !reported->second.fencing.contains(name)) {
+            made.is_complete = false;
+            continue;
+        }
+        const supervision::fencing_means& means = reported->second.fencing.at(name);
+        made.has_means &= means.has_own_method || !means.pacemaker_devices.empty();
+        made.pacemaker_devices.insert(means.pacemaker_devices.begin(),
+                                      means.pacemaker_devices.end());
+    }
+    return made;
 }
 
 const supervision::takeover_outlook* cluster_health::outlook_of(const std::string& resource) const {

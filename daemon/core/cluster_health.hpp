@@ -9,10 +9,16 @@
 
 #include "daemon/core/events.hpp"
 #include "daemon/resource/local_resources.hpp"
-#include "daemon/supervision/fencing_outlook.hpp"
 #include "daemon/supervision/recent_faults.hpp"
 
 namespace lockstep::daemon {
+
+// Whether a node could be fenced is the answer of the other online nodes, which would do it.
+struct fencing_outlook {
+    bool is_complete = false; // there are survivors, and each has answered
+    bool has_means = false;   // each survivor that has answered has a device or a method
+    std::set<std::string> pacemaker_devices{}; // of all survivors, which may share one level
+};
 
 class cluster_health {
 public:
@@ -37,7 +43,7 @@ public:
     // This node's if it has a replica, or else that of any member. Null: no member has reported
     // one.
     const supervision::takeover_outlook* outlook_of(const std::string& resource) const;
-    supervision::fencing_outlook fencing_of(node_id target) const;
+    fencing_outlook fencing_of(node_id target) const;
 
 private:
     void pass_on_probes();

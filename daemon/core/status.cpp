@@ -151,7 +151,7 @@ void add_relations(const node_situation& node, std::vector<cluster_status::resou
 cluster_status::voter voter_of(const node_core& core, const host_status& host, node_id node,
                                std::uint32_t votes) {
     using dispensable = cluster_status::voter::dispensable;
-    const supervision::fencing_outlook fencing = core.health().fencing_of(node);
+    const fencing_outlook fencing = core.health().fencing_of(node);
     return {core.node().cluster.name_of(node),
             votes,
             core.book().members().contains(node),

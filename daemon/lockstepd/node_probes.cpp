@@ -277,7 +277,7 @@ std::string node_probes::question_for_pacemaker() const {
         if (!corosync::would_be_quorate(env_.cluster, others, reaches_device_)) {
             lines += "quorum " + env_.cluster.name_of(each) + "\n";
         }
-        const supervision::fencing_outlook fencing = env_.core.health().fencing_of(each);
+        const fencing_outlook fencing = env_.core.health().fencing_of(each);
         lines += fmt::format("devices {} {}\n", env_.cluster.name_of(each),
                              fmt::join(fencing.pacemaker_devices, " "));
         if (!fencing.is_complete || !use_.fencing.fencer().facts().pacemaker_runs) {
