@@ -113,6 +113,17 @@ void generations::go_on(volume& target, const state::volume_state& before,
     case state::new_generation::no:
         break;
     }
+    // Only a Primary makes a generation when its link is lost. Without one, the in-kernel DRBD 8.4
+    // would take the next connection for one of equal disks, and never get the marked blocks.
+    if (peer& other = peer_of(all_); after.connection == connection::ahead &&
+                                     before.role != after.role && after.role == role::secondary &&
+                                     !other.handshake.peer_is_lockstep() && !other.is_numbered()) {
+        marker("demoted-while-ahead-of-drbd");
+        make_new(target);
+        all_.defer(at_peer(target).while_connected([](peer_volume& still) {
+            still.peer.reconnect("demoted while ahead of the peer: reconnecting to resync it");
+        }));
+    }
     const bool goes_on_without_target = fences_disks(target) && after.role == role::primary &&
                                         is_syncing(before.connection) && !peer_was_out &&
                                         target.disk->super.has(format::md_flag::peer_out_dated);
