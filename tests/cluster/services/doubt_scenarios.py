@@ -103,7 +103,7 @@ def a_database_is_safe_although_its_application_may_not_start(it):
     until_verdict(it, "db", "Safe: ")
     expect("Safe: " not in verdicts(it)["app"], verdicts(it))
     it.power_off(it.alpha)
-    until(lambda: "db" in it.places() and it.places()["db"] != "alpha", "db runs on a survivor", 60)
+    until(lambda: it.places().get("db", "alpha") != "alpha", "db runs on a survivor", 60)
 
 
 def run():
