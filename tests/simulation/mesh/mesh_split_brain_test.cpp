@@ -147,6 +147,35 @@ void discard_my_data_that_was_not_needed_is_forgotten(void**) {
     assert_int_equal(it.received_kib(2), before);
 }
 
+void two_nodes_that_discard_the_same_data_have_no_split_brain(void**) {
+    for (const bool follows : {true, false}) {
+        mesh_story it(hosts(3, 0, options::node_count::off));
+        split(it);
+        assert_true(it.write(1) == fate::done);
+        assert_true(it.write(0) == fate::done);
+        it.demote(1);
+        for (const auto& [id, other] : {std::pair{1U, 0U}, {1U, 2U}, {2U, 1U}, {2U, 0U}}) {
+            assert_done(it.disconnect(id, other));
+        }
+        assert_done(it.connect(1, 2, true));
+        assert_done(it.connect(2, 1, true));
+        it.cut_off(0, false);
+        it.calm_down();
+        assert_done(it.connect(1, 0, true));
+        assert_true(it.run_until([&it] { return it.called(1, "after-resync-target") != 0; }));
+        it.run_for(replica::seconds(1));
+        if (follows) {
+            assert_done(it.connect(2, 0, true));
+            assert_true(it.run_until([&it] { return it.is_in_sync(); }));
+            it.all_equal();
+            assert_int_equal(it.called(1, "split-brain") + it.called(2, "split-brain"), 0);
+        } else {
+            assert_true(
+                it.run_until([&it] { return it.parted(1, 2) == replica::parting::split_brain; }));
+        }
+    }
+}
+
 } // namespace
 
 int main() {
@@ -156,6 +185,7 @@ int main() {
         in_both_languages(changes_on_both_sides_stay_with_two_primaries_and_with_none),
         in_both_languages(discard_my_data_is_for_one_split_brain_only),
         cmocka_unit_test(in_a_mixed_mesh_the_lower_node_id_tells_of_one_that_is_solved),
+        cmocka_unit_test(two_nodes_that_discard_the_same_data_have_no_split_brain),
         in_both_languages(a_promotion_takes_discard_my_data_back),
         in_both_languages(discard_my_data_that_was_not_needed_is_forgotten),
     };

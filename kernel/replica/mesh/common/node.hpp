@@ -126,9 +126,8 @@ struct peer_volume_state {
     bool is_ahead = false;
 };
 
-// When the node tries to connect again. Only the DRBD 9 protocol waits for a time, and it may end
-// that wait early. The native one knows only `never`, which lasts until a superseded node's
-// demotion.
+// When the node tries to connect again. The DRBD 9 protocol may end that wait early. In the native
+// one `never` lasts until a superseded node's demotion.
 struct reconnect_state {
     instant not_before = 0;
     bool is_put_off = false;    // the link is opened at that time

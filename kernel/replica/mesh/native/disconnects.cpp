@@ -27,8 +27,11 @@ static void note_left_outdated(peer_volume& peer_device) {
 void drive_disconnect(peer& remote) {
     peer_state& known = state_of(remote);
     // A superseded Primary has stayed away until its demotion.
-    if (known.reconnect.not_before == never && !is_superseded(remote) &&
-        std::exchange(known.reconnect, {}).is_put_off) {
+    const bool may_connect = known.reconnect.not_before == never
+                                 ? !is_superseded(remote)
+                                 : known.reconnect.is_put_off &&
+                                       schedule_of(remote).has_come(known.reconnect.not_before);
+    if (may_connect && std::exchange(known.reconnect, {}).is_put_off) {
         remote.sockets.open_link(remote.net);
     }
     const bool is_agreed = known.received && known.received->parts;

@@ -70,7 +70,14 @@ void refuse_if_unfit(peer_volume& peer_device, const report& received) {
     if (found == kinship::unrelated) {
         begin_disconnect(remote, unrelated_data, parting::refused);
     } else if (is_split && victim_of(peer_device) == victim::nobody) {
-        if (!wait_for_demotion(peer_device)) {
+        if (exchange_of(peer_device).was_to_discard) {
+            // Both nodes discard the same data, and one has got the survivor's first. The next
+            // connection finds a split brain only if the other has not followed by then.
+            marker("victims-diverge-for-a-moment");
+            state_of(remote).reconnect.not_before =
+                remote.all.now() + 2 * seconds(remote.net.connect_int_s);
+            accept_disconnect(remote);
+        } else if (!wait_for_demotion(peer_device)) {
             refuse_split_brain(peer_device);
         }
     } else if (!is_blank(received.lineage) && found != kinship::newer &&
@@ -215,6 +222,9 @@ void judge_disk(volume& device) {
         }
         // --discard-my-data applies only to the data with which the two nodes have met.
         if (!each.peer.any_volume(may_look_diverged) && stored.is_current()) {
+            each.peer.each_volume([](peer_volume& one) {
+                exchange_of(one).was_to_discard |= one.peer.handshake.discard_my_data();
+            });
             each.peer.handshake.set_discard_my_data(false);
         }
     });

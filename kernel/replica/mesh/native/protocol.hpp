@@ -42,6 +42,7 @@ struct peer_volume_exchange {
     bool invalidates = false;      // invalidate-remote, until the peer reports Inconsistent
     bool keeps_bitmap = false;     // that command had --reset-bitmap=no
     bool is_marked_fully = false;  // because the bitmap does not cover the peer's disk
+    bool was_to_discard = false;   // the connection was made with --discard-my-data
     bool is_dry_run_done = false;
     indirect_passes indirect;
 
