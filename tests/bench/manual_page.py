@@ -1,16 +1,17 @@
-"""doc/performance.md: the figures that an administrator asks for, each beside its reference, all from one run."""
+"""doc/performance.md: the figures that an administrator asks for, each beside its reference. One run measures
+the host, and one the virtual machines that have the in-kernel DRBD."""
 
 import sys
+from collections.abc import Callable
 from functools import partial
+from typing import NamedTuple
 
 import large_volumes
 import outages
 from large_volumes import allocated, depth, fio, in_turns, median_latencies, spread, warm_up
 from report import number
+from whole_machines import KERNEL, LOOP, UBLK
 
-BEGIN = "<!-- results of tests/bench/run -->"
-END = "<!-- end of results -->"
-GROUPS = ("overview", "tls", "pgbench", "resync", "yielding", "usual-outages")
 # The words of the page; then the row of a group, by its name and its reference.
 TABLES = {
     "the device": {
@@ -37,6 +38,15 @@ TABLES = {
     },
     "a client's outage": {name: (f"outage: {name}", against) for name, (_, _, against) in outages.USUAL.items()},
 }
+# The words of the page; then the row of the group `machine`.
+GUEST_ROWS = {
+    "adjacent writes of 4 KiB, one at a time": "adjacent writes, depth 1",
+    "these, 32 at a time": "adjacent writes, depth 32",
+    "writes of 4 KiB spread over 200 GiB, one at a time": "spread writes, depth 1",
+    "those, 32 at a time": "spread writes, depth 32",
+    "writes of 1 MiB, 4 at a time": "writes of 1 MiB, depth 4",
+    "a resync beside 20 fsyncs a second": "resync beside 20 fsyncs a second",
+}
 
 
 def overview(bench):
@@ -61,7 +71,7 @@ def overview(bench):
             each.stop()
 
 
-def results(report):
+def host_tables(report):
     lines = []
     for title, rows in TABLES.items():
         lines += [f"| {title} | measured | reference | its value |", "|---|---:|---|---:|"]
@@ -69,21 +79,47 @@ def results(report):
             value, other, unit = report.values[name, against]
             lines.append(f"| {what} | {number(value)} {unit} | {against} | {number(other)} {unit} |")
         lines.append("")
-    return "\n".join([*lines, report.setup() + "."])
+    return [*lines, report.setup() + "."]
 
 
-def parts_of(path):
+def guest_table(report):
+    lines = [f"| a pair of virtual machines | Lockstep, ublk | Lockstep, loop | {KERNEL} |", "|---|---:|---:|---:|"]
+    for what, name in GUEST_ROWS.items():
+        ublk, kernel, unit = report.values[f"guests, {UBLK}: {name}", KERNEL]
+        loop = report.values[f"guests, {LOOP}: {name}", KERNEL][0]
+        lines.append(f"| {what} | " + " | ".join(f"{number(each)} {unit}" for each in (ublk, loop, kernel)) + " |")
+    return [*lines, "", f"Their host: {report.host()}."]
+
+
+class Block(NamedTuple):
+    """The part of the page that one run writes."""
+    begin: str
+    end: str
+    groups: tuple[str, ...]
+    tables: Callable
+
+
+HOST = Block("<!-- results of tests/bench/run -->", "<!-- end of results -->",
+             ("overview", "tls", "pgbench", "resync", "yielding", "usual-outages"), host_tables)
+GUESTS = Block("<!-- results of tests/bench/run machine -->", "<!-- end of the results of machine -->", ("machine",), guest_table)
+
+
+def block_for(groups):
+    return GUESTS if "machine" in groups else HOST
+
+
+def parts_of(path, block):
     """What is before and behind the results."""
     with open(path, encoding="utf-8") as file:
         text = file.read()
-    if text.count(BEGIN) != 1 or text.count(END) != 1 or text.index(BEGIN) > text.index(END):
+    if text.count(block.begin) != 1 or text.count(block.end) != 1 or text.index(block.begin) > text.index(block.end):
         sys.exit(f"{path}: the table goes between two lines, each there once and in this order; "
-                 f"add them where it belongs:\n{BEGIN}\n{END}")
-    return text[:text.index(BEGIN)], text[text.index(END) + len(END):]
+                 f"add them where it belongs:\n{block.begin}\n{block.end}")
+    return text[:text.index(block.begin)], text[text.index(block.end) + len(block.end):]
 
 
-def write(path, report):
-    before, after = parts_of(path)
-    text = f"{before}{BEGIN}\n{results(report)}\n{END}{after}"
+def write(path, block, report):
+    before, after = parts_of(path, block)
+    text = "\n".join([before + block.begin, *block.tables(report), block.end + after])
     with open(path, "w", encoding="utf-8") as file:
         file.write(text)

@@ -35,8 +35,11 @@ class Report:
         self.rows = []
         self.values = {} # by name and reference: the value, that of the reference, and their unit
 
+    def host(self):
+        return f"{machine()}, load {self.load:.1f}"
+
     def setup(self):
-        return f"{machine()}, load {self.load:.1f}; {self.how}"
+        return f"{self.host()}; {self.how}"
 
     def row(self, name, value, unit, against, other, goal, below=False):
         self.values[name, against] = value, other, unit

@@ -12,6 +12,7 @@ import tempfile
 from harness.tap import Tap
 
 import manual_page
+from report import Report
 
 RUN = os.path.join(os.path.dirname(os.path.abspath(__file__)), "run")
 KEYS = ["name", "value", "unit", "against", "ratio", "goal", "holds"]
@@ -60,8 +61,8 @@ def rows_are_complete(directory):
 def page_has_the_table(page):
     with open(page, encoding="utf-8") as file:
         text = file.read()
-    before, rest = text.split(manual_page.BEGIN)
-    table, after = rest.split(manual_page.END)
+    before, rest = text.split(manual_page.HOST.begin)
+    table, after = rest.split(manual_page.HOST.end)
     if (before, after) != ("# before\n\n", "\n\nbehind\n"):
         return f"what is around the table has changed:\n{text}"
     wanted = (" processors (", *(f"| {each} |" for rows in manual_page.TABLES.values() for each in rows))
@@ -76,8 +77,24 @@ def a_page_without_a_place_is_refused(directory):
     done = bench("--directory", directory, "--page", path, "memory")
     with open(path, encoding="utf-8") as file:
         kept = file.read() == "nothing\n"
-    good = done.returncode == 1 and manual_page.BEGIN in done.stdout and kept
+    good = done.returncode == 1 and manual_page.HOST.begin in done.stdout and kept
     return "" if good else f"exit {done.returncode}\n{done.stdout}"
+
+
+def the_guests_have_their_own_place(directory):
+    path, host, guests = f"{directory}/both.md", manual_page.HOST, manual_page.block_for(["machine"])
+    kept = f"{host.begin}\nthe host\n{host.end}\n{guests.begin}\n"
+    with open(path, "w", encoding="utf-8") as file:
+        file.write(f"{kept}last year\n{guests.end}\n")
+    report = Report("")
+    for name in manual_page.GUEST_ROWS.values():
+        for kind, value in (("ublk", 300), ("loop", 200)):
+            report.values[f"guests, {kind}: {name}", "the in-kernel DRBD"] = value, 100, "iops"
+    manual_page.write(path, guests, report)
+    with open(path, encoding="utf-8") as file:
+        text = file.read()
+    rows = text.count("| 300 iops | 200 iops | 100 iops |")
+    return "" if text.startswith(kept) and "last year" not in text and rows == len(manual_page.GUEST_ROWS) else text
 
 
 def nothing_is_left(directory):
@@ -90,13 +107,14 @@ def main():
     with tempfile.TemporaryDirectory(prefix="lockstep-bench-smoke-", dir="/var/tmp") as directory:
         page = f"{directory}/performance.md"
         with open(page, "w", encoding="utf-8") as file:
-            file.write(f"# before\n\n{manual_page.BEGIN}\nlast year\n{manual_page.END}\n\nbehind\n")
+            file.write(f"# before\n\n{manual_page.HOST.begin}\nlast year\n{manual_page.HOST.end}\n\nbehind\n")
         tests = {
             "every group runs": lambda: every_group_runs(stage, directory, page),
             "rows are complete, and memory keeps its limits": lambda: rows_are_complete(directory),
             "a page gets the table in its place": lambda: page_has_the_table(page),
             "a page without a place for it is refused":
                 lambda: a_page_without_a_place_is_refused(directory),
+            "the table of the guests leaves that of the host alone": lambda: the_guests_have_their_own_place(directory),
             "nothing is left behind": lambda: nothing_is_left(directory),
         }
         tap = Tap(len(tests))

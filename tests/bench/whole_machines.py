@@ -195,17 +195,20 @@ def medians(runs: int, measure: Callable[[str], float]) -> dict[str, float]:
 def machine(bench) -> None:
     bare_mirror = Path(built(bench, "bench/bare_mirror"))
     with guests(bench) as pair:
-        rows(bench, "resync beside 20 fsyncs a second", {kind: first_sync(pair, kind, True) for kind in (UBLK, KERNEL)}, "MiB/s", 10)
+        rows(bench, "resync beside 20 fsyncs a second", {kind: first_sync(pair, kind, True) for kind in MINORS}, "MiB/s", 10)
         start_bare_pair(pair, bare_mirror)
-        for kind in (UBLK, KERNEL):
+        for kind in MINORS:
             create(pair, kind, "large")
             pair.alpha.run(f"""{drbdsetup(kind)} new-current-uuid {MINORS[kind]} --clear-bitmap
                                {drbdsetup(kind)} primary {MINORS[kind]}""")
         for depth in (1, 32):
             words = f"--rw=randwrite --norandommap {' '.join(spread())}"
-            in_turns(pair, [KERNEL, UBLK], f"{words} --iodepth=32", 20)  # fills the activity logs, and sets the marks
+            in_turns(pair, [*MINORS], f"{words} --iodepth=32", 20)  # fills the activity logs, and sets the marks
             rows(bench, f"spread writes, depth {depth}",
-                 in_turns(pair, [UBLK, KERNEL, BARE], f"{words} --iodepth={depth}", turns_of(bench)), "iops", 2)
+                 in_turns(pair, [*MINORS, BARE], f"{words} --iodepth={depth}", turns_of(bench)), "iops", 2)
+        for what, words in JOBS.items():
+            in_turns(pair, [*MINORS], f"{words} --size=120M", 3)  # fills the activity logs, and the emulator's cache
+            rows(bench, what, in_turns(pair, [*MINORS], f"{words} --size=120M", turns_of(bench)), "iops", None)
 
 
 def ublk_counts(bench) -> None:
@@ -231,9 +234,6 @@ def small_volumes(bench) -> None:
     with guests(bench) as pair:
         rows(bench, "first sync", medians(bench.runs, partial(first_sync, pair)), "MiB/s", 5)
         rows(bench, "connect", medians(bench.runs, partial(connect_ms, pair)), "ms", 1)
-        for what, words in JOBS.items():
-            in_turns(pair, [*MINORS], words, 3)  # fills the activity logs, and the emulator's cache
-            rows(bench, what, in_turns(pair, [*MINORS], words, turns_of(bench)), "iops", None)
         bench.row("guests, ublk: pause of restart-engine",
                   statistics.median(pause_ms(pair) for _ in range(bench.runs)), "ms", "a second", 1000, 1, below=True)
         rows(bench, "a write waits for a dead peer, once", dead_peer_ms(pair), "ms", 1)
