@@ -11,7 +11,7 @@ from harness import TREE
 from harness.checks import Failed
 from harness.commands import run
 
-LOOP_NODES = 96  # A program with many disks raises this number before it starts its nodes.
+LOOP_NODES = 256  # A program with many disks raises this number before it starts its nodes.
 LOOP_CTL_REMOVE = 0x4C81
 # Disks that DRBD 9 has used; their README says how.
 DISKS_OF_DRBD_9 = f"{TREE}/tests/fixtures/metadata9/images.tar.xz"

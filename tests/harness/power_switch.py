@@ -131,7 +131,8 @@ class PowerSwitch:
             if self.hung:
                 self.unanswered.append(asking)
                 continue
-            with self.at_work, asking, asking.makefile("rw") as lines:
+            # A reload of lockstepd kills the agent of a check.
+            with contextlib.suppress(ConnectionError), self.at_work, asking, asking.makefile("rw") as lines:
                 words = lines.readline().split()
                 lines.write((self._answer(*words) if len(words) == 3 else "failed") + "\n")
 
