@@ -18,7 +18,8 @@ static outcome may_become_mesh(const volume& target) {
         return refused(mesh::code_invalid, "another command is under way",
                        "try again when it has ended");
     }
-    if (is_primary && (all.common.suspended() || !target.has_disk(disk::up_to_date))) {
+    if (is_primary && (all.common.suspended_no_data || all.common.suspended_fencing ||
+                       !target.has_disk(disk::up_to_date))) {
         return refused(mesh::code_invalid,
                        "the change needs a reconnect, and this Primary depends on its peer",
                        "demote it, or wait until it runs on a disk of its own that is UpToDate");
@@ -93,6 +94,7 @@ outcome assembly::become_mesh() {
         peer_of(all).reconnect("the pair becomes a mesh");
         all.run_deferred();
     }
+    pair_->generations.make_due(); // suspend-io has put it off, and the mesh would not know of it
     mesh_ = std::make_unique<mesh::plane>(all);
     plane = mesh_.get();
     first_handler_of_mesh_ = helpers.next_id();

@@ -37,6 +37,25 @@ void a_pair_becomes_a_mesh_below_its_primary(void**) {
     assert_int_equal(it.received_kib(2), it.nodes[0]->device_size(0) / 2);
 }
 
+void a_pair_becomes_a_mesh_while_its_io_is_suspended(void**) {
+    for (const bool peer_comes_first : {true, false}) {
+        mesh_story it(hosts(3, 0, node_count::off), {});
+        begin_as_pair(it);
+        const auto before = it.received_kib(1);
+        assert_done(it.await([&](const auto& done) { it.engine(0).suspend_io(done); }));
+        it.adjust(0);
+        assert_true(it.nodes[0]->status().is_mesh);
+        peer_comes_first ? it.adjust(1) : it.kill(1);
+        it.calm_down();
+        assert_true(it.nodes[0]->status().suspended_user);
+        assert_done(it.await([&](const auto& done) { it.engine(0).resume_io(done); }));
+        assert_true(it.write(0, 1) == fate::done);
+        it.adjust_all();
+        it.all_equal();
+        assert_true(!peer_comes_first || it.received_kib(1) <= before + 4);
+    }
+}
+
 void a_primary_that_lives_on_its_peer_stays_in_its_pair(void**) {
     mesh_story it(hosts(3, 0, node_count::off), {});
     begin_as_pair(it);
@@ -428,6 +447,7 @@ void what_a_verify_has_found_in_a_pair_is_copied_when_it_comes_up_as_a_mesh(void
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_pair_becomes_a_mesh_below_its_primary),
+        cmocka_unit_test(a_pair_becomes_a_mesh_while_its_io_is_suspended),
         cmocka_unit_test(a_primary_that_lives_on_its_peer_stays_in_its_pair),
         in_both_languages(a_host_that_is_forgotten_has_no_vote_and_gets_everything_if_it_returns),
         in_both_languages(a_host_for_which_the_metadata_have_no_room_is_refused),
