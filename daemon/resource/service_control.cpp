@@ -152,7 +152,7 @@ bool service_control::is_free() const {
 
 arbiter::report::service_state service_control::reported_state() const {
     using reported = arbiter::report::service_state;
-    if (configured_.empty()) {
+    if (configured_.empty() && is_free()) { // removed steps may still run
         return reported::none;
     }
     switch (facts().state) {
