@@ -74,7 +74,8 @@ set(LOCKSTEP_ROOMS
     daemon/supervision daemon/resource daemon/core
     daemon/lockstepd/control daemon/lockstepd/engines daemon/lockstepd/health daemon/lockstepd
     daemon/cli/lockstep daemon/cli/cman daemon/cli/doctor daemon/cli/lint daemon/cli/setup daemon/cli/recipe
-    daemon/cli/transfer daemon/cli/versions daemon/cli/disaster_recovery daemon/cli/lockstep_setup
+    daemon/cli/transfer daemon/cli/versions daemon/cli/change daemon/cli/editing daemon/cli/invitation
+    daemon/cli/disaster_recovery daemon/cli/lockstep_setup
     ocf conf doc/man)
 if(LOCKSTEP_CORE)
   list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/divergence ocf doc/man)

@@ -64,21 +64,27 @@ bool has_internal_metadata(const std::string& disk) {
 }
 
 std::optional<metadata_summary> summary_of(const std::string& disk, const std::string& meta_disk,
-                                           format::placement where) {
-    const std::uint64_t meta_bytes = bytes_of_disk(meta_disk);
+                                           format::placement where, std::optional<unsigned> minor) {
+    std::uint64_t meta_bytes = bytes_of_disk(meta_disk);
     auto block = block_on(meta_disk, where, meta_bytes);
+    if (const auto known =
+            minor && !block ? load_last_known(*minor).value_or(std::nullopt) : std::nullopt) {
+        meta_bytes = known->size;
+        block = block_on(meta_disk, where, meta_bytes);
+    }
     if (!block) {
         return std::nullopt;
     }
-    const auto summary = [&](const auto& found) {
+    const auto summary = [&](const auto& found, std::uint32_t peers) {
         return metadata_summary{
             found.magic == format::magic_v09, found.la_size_sectors,
             format::check_layout(found, where, meta_bytes, bytes_of_disk(disk))
-                .map([](const format::geometry& it) { return it.data_sectors_max; })};
+                .map([](const format::geometry& it) { return it.data_sectors_max; }),
+            peers, found.device_uuid};
     };
     const auto as_v09 = format::decode_superblock_v09(block->all());
-    return as_v09.magic == format::magic_v09 ? summary(as_v09)
-                                             : summary(format::decode_superblock(block->all()));
+    return as_v09.magic == format::magic_v09 ? summary(as_v09, as_v09.bitmaps)
+                                             : summary(format::decode_superblock(block->all()), 1);
 }
 
 } // namespace lockstep::drbdmeta

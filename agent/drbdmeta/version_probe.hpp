@@ -21,10 +21,14 @@ struct metadata_summary {
     bool is_v09 = false;
     std::uint64_t agreed_sectors = 0;     // the size of the device
     result<std::uint64_t> usable_sectors; // its largest size on these disks
+    std::uint32_t peers = 1;              // its bitmap slots
+    std::uint64_t device_uuid = 0;
 };
 
-// None if there is no superblock at that place. An engine may use the disks meanwhile.
+// None if there is no superblock at that place. An engine may use the disks meanwhile. With
+// `minor`, it also looks where the superblock was before the disk has grown.
 std::optional<metadata_summary> summary_of(const std::string& disk, const std::string& meta_disk,
-                                           format::placement where);
+                                           format::placement where,
+                                           std::optional<unsigned> minor = {});
 
 } // namespace lockstep::drbdmeta

@@ -8,7 +8,8 @@ namespace lockstep::daemon {
 
 void edit_watch::poll() {
     const std::uint64_t version = env_.core.versions().settled();
-    if (version == 0 || stamping_.is_running() || comparison_.is_running()) {
+    if (version != arbiter::configuration_in(env_.core.book().state()).id ||
+        stamping_.is_running() || comparison_.is_running()) {
         return;
     }
     stamping_.run([paths = paths_] { return stamps_of(paths); },
@@ -22,7 +23,7 @@ void edit_watch::poll() {
 void edit_watch::compare(std::uint64_t version) {
     comparison_.run({}, [this, version](const result<std::string>& output) {
         const auto found = nlohmann::json::parse(output.value_or(""), nullptr, false);
-        compared_ = found.is_object() ? version : 0;
+        compared_ = found.is_object() || version == 0 ? std::optional(version) : std::nullopt;
         faults_.clear();
         if (found.contains("text")) {
             faults_.push_back({"configuration", "", found.at("text"), found.at("remedy"),

@@ -2,6 +2,7 @@
 // compared only after one of them, or one of their directories, has changed.
 #pragma once
 
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -21,7 +22,7 @@ private:
     void compare(std::uint64_t version);
 
     const node_environment& env_;
-    std::uint64_t compared_ = 0; // the version that the following are about
+    std::optional<std::uint64_t> compared_; // the version that the following are about
     std::set<std::string> paths_;
     std::string stamps_;
     std::vector<supervision::fault> faults_;

@@ -4,6 +4,8 @@
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
+#include <algorithm>
+#include <array>
 #include <cstdint>
 
 #include <fmt/format.h>
@@ -13,6 +15,8 @@
 namespace lockstep::tls {
 
 namespace {
+
+constexpr std::string_view authority_prefix = "Lockstep CA ";
 
 struct draft {
     owned<X509> certificate{X509_new()};
@@ -83,11 +87,21 @@ bool is_address(const std::string& name) {
 result<identity> create_authority() {
     const draft made;
     // The name is unique, so that a truststore can hold an old and a new authority.
-    const std::string name = fmt::format("Lockstep CA {:016x}", random_serial());
+    const std::string name = fmt::format("{}{:016x}", authority_prefix, random_serial());
     const extension_list extensions{{NID_basic_constraints, "critical,CA:TRUE"},
                                     {NID_key_usage, "critical,keyCertSign,cRLSign"}};
     return exported(made, describe(made, name, authority_days) &&
                               sign(made, extensions, made.certificate.get(), made.key.get()));
+}
+
+bool has_only_own_authorities(const file& truststore) {
+    const auto all = certificates_in(truststore);
+    return all && std::ranges::all_of(*all, [](const owned<X509>& each) {
+               std::array<char, 64> name{};
+               X509_NAME_get_text_by_NID(X509_get_subject_name(each.get()), NID_commonName,
+                                         name.data(), name.size());
+               return std::string_view(name.data()).starts_with(authority_prefix);
+           });
 }
 
 result<identity> issue(const file& authority_certificate, const file& authority_key,

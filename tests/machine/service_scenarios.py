@@ -15,7 +15,7 @@ def run_all() -> int:
     room, package = room_and_package(*map(Path, sys.argv[1:3]))
     with room:
         site = MachineSite(room, package, sys.argv[3], is_pacemakers)
-        return 1 if run_scenarios(story(is_pacemakers), site, is_story=True) else 0
+        return 1 if run_scenarios(story(is_pacemakers, has_lvm=True), site, is_story=True) else 0
 
 
 if __name__ == "__main__":

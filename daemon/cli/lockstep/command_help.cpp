@@ -14,13 +14,14 @@ namespace lockstep::daemon {
 
 void group_commands(CLI::App& program) {
     const std::vector<std::pair<const char*, std::vector<const char*>>> tasks = {
-        {"See the state", {"status", "explain", "log", "history", "doctor"}},
+        {"See the state", {"status", "explain", "log", "history", "doctor", "report"}},
         {"Move and control services",
          {"promote", "demote", "evict", "rebalance", "restart", "hold", "maintenance", "release"}},
         {"Maintain a node", {"drain", "standby", "online", "leave"}},
         {"Repair", {"force-majority", "fence", "scrub", "divergence", "takeover", "rollback"}},
         {"Set up and configure",
-         {"reload", "setup", "add", "apply", "versions", "certificates", "from-cman"}},
+         {"reload", "setup", "join", "add", "apply", "versions", "certificates", "from-cman"}},
+        {"Change the cluster", {"invite", "replicas", "grow", "retire", "shutdown", "change"}},
         {"Change the cluster's records", {"init", "add-node", "remove-node", "create", "remove"}}};
     for (CLI::App* const each : program.get_subcommands({})) {
         each->group("");

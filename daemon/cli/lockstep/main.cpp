@@ -320,6 +320,14 @@ int main(int argc, char** argv) try {
           std::pair("add", "makes the service of a recipe highly available"),
           std::pair("apply",
                     "checks this node's configuration files, and installs them on all nodes"),
+          std::pair("join", "joins a cluster by the invitation of setup or invite"),
+          std::pair("invite", "adds a node, or replaces a dead one"),
+          std::pair("replicas", "adds, moves or removes replicas"),
+          std::pair("grow", "grows the logical volumes, the device and the file system"),
+          std::pair("retire", "ends a resource"),
+          std::pair("shutdown", "stops all services, and powers all nodes off"),
+          std::pair("change", "shows the last change, or ends an unfinished one"),
+          std::pair("report", "writes an archive for a bug report"),
           std::pair("versions", "lists or compares the applied versions of these files"),
           std::pair("doctor", "checks the configuration"),
           std::pair("certificates", "creates a CA and the TLS certificates of nodes"),
@@ -342,6 +350,10 @@ int main(int argc, char** argv) try {
         return daemon::report_usage(program, wrong);
     }
     if (setup != nullptr) {
+        if (setup->get_name() == "retire" || setup->get_name() == "shutdown" ||
+            setup->get_name() == "replicas") {
+            daemon::leave_replicated_directory();
+        }
         return run_setup(*setup);
     }
     if (!what.node.empty() && (what.what == verb::standby || what.what == verb::online)) {

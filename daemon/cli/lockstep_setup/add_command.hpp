@@ -5,6 +5,6 @@
 
 namespace lockstep::daemon {
 
-result<> add_service(const add_options& how, const std::string& host);
+result<> add_service(const add_options& how, const std::string& host, nlohmann::json& report);
 
 } // namespace lockstep::daemon

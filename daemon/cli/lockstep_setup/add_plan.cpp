@@ -11,10 +11,9 @@
 #include "agent/status/cluster_status.hpp"
 #include "daemon/base/process/printable.hpp"
 #include "daemon/base/process/run_to_end.hpp"
-#include "daemon/cli/lockstep_setup/add_copy.hpp"
+#include "daemon/cli/lockstep_setup/actions/add_copy.hpp"
 #include "daemon/cli/lockstep_setup/add_server.hpp"
 #include "daemon/cli/lockstep_setup/new_addresses.hpp"
-#include "daemon/cli/lockstep_setup/system_units.hpp"
 #include "daemon/cli/recipe/recipe_reader.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
 #include "daemon/cli/setup/interview.hpp"
@@ -77,10 +76,11 @@ public:
     }
 
     result<add_plan> plan() {
-        for (const auto step : {&add_planner::read_cluster, &add_planner::choose_device,
-                                &add_planner::read_recipe, &add_planner::compare_with_manager,
-                                &add_planner::examine_server, &add_planner::survey_nodes,
-                                &add_planner::check_disk, &add_planner::write_configuration}) {
+        for (const auto step :
+             {&add_planner::read_cluster, &add_planner::choose_device, &add_planner::read_recipe,
+              &add_planner::compare_with_manager, &add_planner::examine_server,
+              &add_planner::survey_nodes, &add_planner::check_disk,
+              &add_planner::write_configuration, &add_planner::choose_certificates}) {
             if (const auto done = (this->*step)(); !done) {
                 return tl::unexpected(done.error());
             }
@@ -93,12 +93,8 @@ private:
 
     result<> read_cluster() {
         auto said = setup::present_status();
-        if (!said || !said->majority) {
-            return fail("lockstepd does not run with a majority, and it carries the work to the "
-                        "other nodes",
-                        {},
-                        "see lockstep status. In a new cluster: start lockstepd on all nodes, then "
-                        "run lockstep init, and lockstep add-node for each other node");
+        if (!said) {
+            return tl::unexpected(said.error());
         }
         cluster_ = *std::move(said);
         return settings::read_document(files_.lockstep)
@@ -260,7 +256,6 @@ private:
                 task().started = services::units_of(service.steps);
                 task().required = recipe::required_units(service);
                 task().files = recipe::node_files(service, how_.resource, is_for_pacemaker_);
-                made_.units_before = units_with(service.disabled, "ActiveState", "active");
             });
     }
 
@@ -305,9 +300,10 @@ private:
         const bool is_current =
             existing_ == nullptr || run_to_end({{"drbdadm", "dstate", how_.resource}, {}, {}})
                                         .output.starts_with("UpToDate");
-        return is_current
-                   ? check_content(disk, made_.service.mount(), how_.resource, existing_ == nullptr)
-                   : result<>{};
+        return is_current ? has_file_system(disk, made_.service.mount(), how_.resource,
+                                            existing_ == nullptr)
+                                .map([this](bool has_one) { made_.has_file_system = has_one; })
+                          : result<>{};
     }
 
     // A node of 0.3.0 refuses the newer statements, and lacks the programs of the shipped recipes.
@@ -341,6 +337,7 @@ private:
             made_.service = recipe::without_interface(made_.service, how_.resource);
         }
         made_.warnings = differences_from(host_, replicas);
+        made_.surveys = replicas;
         return problems_in(replicas).and_then([&] {
             return check_releases(all, names_differ || made_.service.declared !=
                                                            services::service_declarations{});
@@ -380,6 +377,10 @@ private:
               is_for_pacemaker_ ? "pacemaker" : "lockstepd",
               here_.has_certificate ? "yes" : "no"};
         it.nodes[2].name = "none";
+        it.has_spare_slots = !is_for_pacemaker_ && !made_.has_file_system &&
+                             std::ranges::none_of(made_.surveys, [](const auto& each) {
+                                 return each.second.is_of_0_3;
+                             });
         for (std::size_t at = 0; at < task().nodes.size(); ++at) {
             const std::string& name = task().nodes[at];
             const auto listed =
@@ -394,7 +395,19 @@ private:
                     }
                 }
             }
+            if (std::string& own = it.nodes.at(at).replication_address; own.empty() && at != 0) {
+                own = cluster_link()
+                          .ask_one(read_node{it.nodes[0].replication_address}, name)
+                          .value_or(read_node::answer{})
+                          .address_near;
+            }
         }
+    }
+
+    result<> choose_certificates() {
+        const bool needs_them = !made_.resource_text.empty() && made_.replicas.is_secure();
+        return plan_certificates(cluster_link(), cluster_, needs_them ? task().nodes : node_list{})
+            .map([this](certificate_plan plan) { made_.certificates = std::move(plan); });
     }
 
     result<> write_configuration() {
@@ -415,8 +428,8 @@ private:
                 return fail("Pacemaker has no clone of this resource", how_.resource,
                             "load one as doc/pacemaker.md shows, or give --disk");
             }
-            return recipe::crm_text(made_.service, how_.resource,
-                                    clone() != nullptr ? clone()->id : "ms_" + how_.resource)
+            made_.clone = clone() != nullptr ? clone()->id : "ms_" + how_.resource;
+            return recipe::crm_text(made_.service, how_.resource, made_.clone)
                 .map([this](const std::string& text) {
                     made_.crm_text =
                         (clone() != nullptr ? "" : setup::pacemaker_text(made_.replicas)) + text;
@@ -456,6 +469,9 @@ std::string add_plan::text() const {
                                              : fmt::format("Apply {} on all nodes:\n{}\n",
                                                            setup::resource_file_of(replicas),
                                                            quoted_block(resource_text));
+    if (const change::action issued = certificates.step().forward; !issued.name.empty()) {
+        made += issued.text + ".\n\n";
+    }
     made += fmt::format("On {}:\n", fmt::join(it.nodes, ", "));
     made += it.disk.empty() ? "" : fmt::format("  Bring the resource up on {}.\n", it.disk);
     for (const auto& [path, text] : it.files) {
@@ -482,10 +498,31 @@ std::string add_plan::text() const {
         (is_for_pacemaker() ? "\nLoad into Pacemaker:\n" + quoted_block(crm_text)
                             : "\nAdd to the resource in lockstep.conf, and apply that:\n" +
                                   quoted_block(settings::mask_secrets(service.services_text).text));
+    for (const auto& [node, survey] : surveys) {
+        made +=
+            survey.earlier.active.empty() ? ""
+            : node == it.nodes[0]
+                ? fmt::format(
+                      "\nOn {}, {} will run during the copy, and stop for its last differences.\n",
+                      node, fmt::join(survey.earlier.active, ", "))
+                : fmt::format("\nOn {}, {} will stop for good.\n", node,
+                              fmt::join(survey.earlier.active, ", "));
+    }
     for (const std::string& each : warnings) {
         made += fmt::format("\nWarning: {}.\n", printable_line(each));
     }
     return made;
+}
+
+result<> check_majority_for_addition() {
+    const auto said = setup::present_status();
+    return said && said->majority
+               ? result<>{}
+               : fail("lockstepd does not run with a majority, and it carries the work to the "
+                      "other nodes",
+                      {},
+                      "see lockstep status. In a new cluster: start lockstepd on all nodes, then "
+                      "run lockstep init, and lockstep add-node for each other node");
 }
 
 result<add_plan> plan_addition(const add_options& how, const std::string& host) {

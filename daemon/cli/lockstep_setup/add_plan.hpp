@@ -1,26 +1,25 @@
-// What `lockstep add` is going to do. Making the plan changes nothing. What an earlier run has done
-// is left out, so that an interrupted run can be repeated.
+// What `lockstep add` is going to do. Making the plan changes nothing.
 #pragma once
 
 #include <string>
 #include <vector>
 
+#include "daemon/cli/lockstep_setup/joining/certificate_plan.hpp"
 #include "daemon/cli/lockstep_setup/node_tasks.hpp"
+#include "daemon/cli/lockstep_setup/transaction/session.hpp"
 #include "daemon/cli/recipe/recipe.hpp"
 #include "daemon/cli/setup/answers.hpp"
 
 namespace lockstep::daemon {
 
 struct add_options {
+    change_options change;
     std::string resource;
     std::string recipe; // a name, or a path
     std::string address;
     std::string disk; // empty: the resource exists
     std::string interface;
     std::string directory;
-    bool is_dry_run = false;
-    bool as_json = false; // of a dry run
-    bool is_confirmed = false;
     bool uses_copy = false; // the files that the resource holds replace those of this node
 };
 
@@ -35,12 +34,16 @@ struct add_plan {
     bool is_configured = false; // the manager has the service already, so its data are in place
     bool uses_copy = false;
     std::vector<std::string> warnings;
-    std::vector<std::string> units_before; // what to enable, to get the old service back
+    std::string clone;            // under Pacemaker
+    bool has_file_system = false; // this node's disk
+    task_outcomes surveys;
+    certificate_plan certificates;
 
     bool is_for_pacemaker() const { return !crm_text.empty(); }
     std::string text() const;
 };
 
+result<> check_majority_for_addition();
 result<add_plan> plan_addition(const add_options& how, const std::string& host);
 
 } // namespace lockstep::daemon

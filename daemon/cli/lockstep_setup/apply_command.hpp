@@ -2,28 +2,25 @@
 #pragma once
 
 #include <cstdint>
-#include <map>
-#include <string>
 #include <vector>
 
-#include <nlohmann/json_fwd.hpp>
-
-#include "kernel/base/error.hpp"
+#include "daemon/cli/lockstep_setup/transaction/session.hpp"
 
 namespace lockstep::daemon {
 
 struct apply_options {
+    change_options change{};
     std::uint64_t version = 0; // an earlier one; 0: the files of this node
-    bool is_dry_run = false;
-    bool is_confirmed = false;
-    bool is_forced = false; // in spite of the errors that the checks find
+    bool is_forced = false;    // in spite of the errors that the checks find
     bool may_shrink = false;
-    // Installed in place of what this node has at these paths, which stays if the apply is refused.
-    std::map<std::string, std::string> contents{};
-    nlohmann::json* report = nullptr; // a dry run puts its findings here instead of printing them
 };
 
-result<> apply_files(const apply_options& how);
+result<> apply_files(const apply_options& how, nlohmann::json& report);
+
+// Has all nodes check the files, and prints their findings, or with --json --dry-run reports them.
+// It returns the steps that apply the files by this driver: none if the nodes have them already.
+result<std::vector<change::step>> plan_version(const apply_options& how, apply::file_set files,
+                                               driver& with, nlohmann::json& report);
 
 // Lists the versions. With one number it shows that version's change, and with two it compares
 // them.

@@ -18,10 +18,12 @@ struct apply_here_options {
     //   complete   notes that, removes old versions, and prints the id of one that is missing
     //   reconnect  connects the links that were given up
     //   finish     completes an interrupted installation
-    //   compare    prints the paths of the files, and a warning if they were edited, as JSON
+    //   compare    prints the paths of the files, and a warning of an edit or of an unfinished
+    //              change, as JSON; it starts the supervisor
+    //   supervise  see transaction/supervisor.hpp
     //   lint       reads a line for each node, an empty line and a lockstep.conf; prints a
     //              summary of its likely mistakes, then a line for each of the first ones
-    //   task       see node_tasks.hpp
+    //   task       see node_tasks.hpp and transaction/action_table.hpp
     std::string action;
     setup_files files;
     std::string drbdadm = "drbdadm";

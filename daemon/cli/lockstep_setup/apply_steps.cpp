@@ -56,7 +56,7 @@ void check_moved_mount(const service_step& step, std::span<const service_step> b
 } // namespace
 
 void check_new_steps(const policies& before, const policies& after, const config::document& drbd,
-                     const std::string& host, doctor::findings& into) {
+                     const std::string& host, const std::string& added, doctor::findings& into) {
     for (const auto& resource : drbd.resources) {
         const resource_policy& policy = after.of(resource->name);
         if (resource->me == nullptr || policy.excludes(host) ||
@@ -70,7 +70,9 @@ void check_new_steps(const policies& before, const policies& after, const config
             return std::ranges::count(steps, each.what, &service_step::what) == 0;
         });
         for (std::size_t at = 0; at < steps.size(); ++at) {
-            if (std::ranges::count(old, steps[at].what, &service_step::what) == 0) {
+            if (resource->name == added
+                    ? !std::holds_alternative<services::unit_step>(steps[at].what)
+                    : std::ranges::count(old, steps[at].what, &service_step::what) == 0) {
                 try_step(steps[at], steps.first(at), into);
                 check_moved_mount(steps[at], removed, into);
             }

@@ -8,8 +8,9 @@
 
 namespace lockstep::daemon {
 
-// Only for the resources that could run on `host`.
+// Only for the resources that could run on `host`. All steps of the resource `added` count as new,
+// except for its units, which are not in place yet.
 void check_new_steps(const policies& before, const policies& after, const config::document& drbd,
-                     const std::string& host, doctor::findings& into);
+                     const std::string& host, const std::string& added, doctor::findings& into);
 
 } // namespace lockstep::daemon

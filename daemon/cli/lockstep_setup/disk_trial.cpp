@@ -17,8 +17,6 @@
 
 namespace lockstep::daemon {
 
-namespace {
-
 format::placement placement_of(const config::volume& volume) {
     format::placement made;
     if (!volume.internal_metadata()) {
@@ -29,6 +27,8 @@ format::placement placement_of(const config::volume& volume) {
     }
     return made;
 }
+
+namespace {
 
 bool names_disk(const config::volume* volume) {
     return volume != nullptr && volume->disk && volume->meta_disk && !volume->diskless();

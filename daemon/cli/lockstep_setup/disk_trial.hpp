@@ -6,8 +6,11 @@
 
 #include "agent/config/tree.hpp"
 #include "kernel/base/error.hpp"
+#include "kernel/format/geometry.hpp"
 
 namespace lockstep::daemon {
+
+format::placement placement_of(const config::volume& volume);
 
 // The size of the device that the volume's metadata record; 0 if they cannot be read.
 std::uint64_t agreed_sectors(const config::volume& volume);

@@ -9,6 +9,8 @@
 #include <nlohmann/json.hpp>
 
 #include "daemon/base/process/printable.hpp"
+#include "daemon/cli/lockstep_setup/transaction/journal_store.hpp"
+#include "daemon/cli/lockstep_setup/transaction/session.hpp"
 
 namespace lockstep::daemon {
 
@@ -56,18 +58,24 @@ result<std::string> complete_version(const apply::version_store& store, std::uin
 }
 
 std::string compare_with_installed(const apply::version_store& store,
-                                   const apply::root_files& roots) {
+                                   const apply::root_files& roots,
+                                   const std::string& state_directory) {
     const auto installed = store.load(store.load_progress().id).value_or(apply::version{});
     const auto present = apply::collect(roots).value_or(apply::file_set{});
-    std::set<std::string> paths = {roots.settings};
+    std::set<std::string> paths = {roots.settings, journal_file(state_directory)};
     for (const apply::file_set* const files : {&present, &installed.files}) {
         for (const auto& [path, file] : *files) {
             paths.insert({path, path.substr(0, path.rfind('/') + 1)});
         }
     }
     nlohmann::json found = {{"paths", paths}};
-    if (const auto differing = apply::differing_paths(present, installed.files);
-        installed.id != 0 && !differing.empty()) {
+    // A change that makes progress is no reason to notify anybody.
+    if (const change::journal it = load_journal(state_directory); !it.obstacle.empty()) {
+        const error why = unfinished(it);
+        found["text"] = cut_at_word(printable_line(why.what), 400);
+        found["remedy"] = "See lockstep change: " + why.remedy;
+    } else if (const auto differing = apply::differing_paths(present, installed.files);
+               installed.id != 0 && !differing.empty() && !it.is_open()) {
         found["text"] = fmt::format("its files differ from version {}: {}", installed.number,
                                     some_paths(differing));
         found["remedy"] = fmt::format(

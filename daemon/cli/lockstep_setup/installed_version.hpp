@@ -11,6 +11,7 @@ result<std::string> install_version(const apply::version_store& store, std::uint
                                     const apply::root_files& roots);
 result<std::string> complete_version(const apply::version_store& store, std::uint64_t id);
 std::string compare_with_installed(const apply::version_store& store,
-                                   const apply::root_files& roots);
+                                   const apply::root_files& roots,
+                                   const std::string& state_directory);
 
 } // namespace lockstep::daemon

@@ -1,6 +1,6 @@
-// lockstep-setup: `lockstep setup`, `add`, `apply`, `versions`, `certificates`, `doctor` and
-// `from-cman`. It is a program of its own, for what it reads needs libraries that the engines'
-// handlers should not wait for.
+// lockstep-setup: the commands of `lockstep` that set a cluster up, change it or check it. It is a
+// program of its own, for what it reads needs libraries that the engines' handlers should not wait
+// for.
 #include <unistd.h>
 
 #include <algorithm>
@@ -23,17 +23,16 @@
 #include "daemon/cli/cman/conversion.hpp"
 #include "daemon/cli/doctor/checks.hpp"
 #include "daemon/cli/doctor/report.hpp"
-#include "daemon/cli/lockstep_setup/add_command.hpp"
 #include "daemon/cli/lockstep_setup/add_server.hpp"
 #include "daemon/cli/lockstep_setup/apply_command.hpp"
 #include "daemon/cli/lockstep_setup/apply_here.hpp"
-#include "daemon/cli/lockstep_setup/json_output.hpp"
+#include "daemon/cli/lockstep_setup/changing_commands.hpp"
+#include "daemon/cli/lockstep_setup/commands/report_command.hpp"
 #include "daemon/cli/lockstep_setup/new_addresses.hpp"
-#include "daemon/cli/lockstep_setup/setup_command.hpp"
+#include "daemon/cli/lockstep_setup/node_tasks.hpp"
 #include "daemon/cli/lockstep_setup/this_pacemaker.hpp"
 #include "daemon/cli/lockstep_setup/this_setup.hpp"
 #include "daemon/cli/setup/certificates.hpp"
-#include "daemon/cli/setup/interview.hpp"
 #include "daemon/fencing/settings.hpp"
 #include "kernel/base/text_file.hpp"
 #include "kernel/tls/authority.hpp"
@@ -52,72 +51,25 @@ std::string name_of_this_host() {
     return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
 }
 
-void add_setup(CLI::App& program, daemon::setup_options& into) {
-    CLI::App* const made = program.add_subcommand(
-        "setup", "sets up a pair, with or without a voter, or three replicas");
-    for (const setup::question& each : setup::questions_for(into.given)) {
-        made->add_option(each.option, *each.answer, each.text);
-    }
-    made->add_flag("--yes", into.yes, "Asks no questions and uses the defaults");
-    made->add_flag("--dry-run", into.dry_run, "Shows the plan, and ends");
-    made->add_flag("--json", into.as_json, "for programs")->needs("--dry-run");
-}
-
-void add_addition(CLI::App& program, daemon::add_options& into) {
-    CLI::App* const made =
-        program.add_subcommand("add", "makes the service of a recipe highly available");
-    made->add_option("RESOURCE", into.resource, "a new one, or one without services")->required();
-    made->add_option("--recipe", into.recipe, "its name, or the path of its file")->required();
-    made->add_option("--address", into.address, "of the service, as 192.0.2.10/24")->required();
-    made->add_option("--disk", into.disk,
-                     "for a new resource: each node that has it gets a replica");
-    made->add_option("--interface", into.interface, "by default the one in the address's network");
-    made->add_option("--directory", into.directory, "for the mount; by default /srv/RESOURCE");
-    made->add_flag("--use-copy", into.uses_copy,
-                   "serves the files that the resource holds already");
-    made->add_flag("--yes", into.is_confirmed, "does not ask");
-    made->add_flag("--dry-run", into.is_dry_run, "shows the plan, and changes nothing");
-    made->add_flag("--json", into.as_json, "for programs")->needs("--dry-run");
-}
-
-// --- apply ---
+// --- versions ---
 
 struct apply_arguments {
-    daemon::apply_options apply;
     std::vector<std::uint64_t> versions;
     daemon::apply_here_options here;
     bool as_json = false;
 };
 
-std::string check_version_number(const std::string& word) {
-    const bool is_number = CLI::PositiveNumber(word).empty();
-    return is_number
-               ? ""
-               : fmt::format("'{}' is not the number of a version. lockstep versions lists them; "
-                             "lockstep apply without a number installs this node's files.",
-                             daemon::printable_line(word));
-}
-
-void add_apply(CLI::App& program, apply_arguments& into) {
-    CLI::App* const apply = program.add_subcommand(
-        "apply", "checks this node's configuration files, and installs them on all nodes");
-    apply->add_option("VERSION", into.apply.version, "applies this earlier version instead")
-        ->check(check_version_number);
-    apply->add_flag("--dry-run", into.apply.is_dry_run, "shows the plan, and changes nothing");
-    apply->add_flag("--json", into.as_json, "for programs")->needs("--dry-run");
-    apply->add_flag("--yes", into.apply.is_confirmed, "does not ask");
-    apply->add_flag("--force", into.apply.is_forced, "also if the checks find errors");
-    apply->add_flag("--allow-shrink", into.apply.may_shrink, "also if a device becomes smaller");
+void add_versions(CLI::App& program, apply_arguments& into) {
     CLI::App* const versions =
         program.add_subcommand("versions", "lists or compares the applied versions of these files");
     versions->add_flag("--json", into.as_json, "for programs");
     versions->add_option("VERSION", into.versions, "shows the change of one, or compares two")
-        ->check(check_version_number)
+        ->check(daemon::check_version_number)
         ->expected(0, 2);
     CLI::App* const here = program.add_subcommand("apply-here", "for lockstepd")->group("");
     here->add_option("ACTION", into.here.action)
         ->check(CLI::IsMember({"check", "store", "load", "install", "adjust", "complete",
-                               "reconnect", "finish", "compare", "lint", "task"}))
+                               "reconnect", "finish", "compare", "lint", "task", "supervise"}))
         ->required();
     here->add_option("--drbd-conf", into.here.files.drbd);
     here->add_option("--settings", into.here.files.lockstep);
@@ -132,15 +84,7 @@ int run_apply(const CLI::App& program, const apply_arguments& given) {
         fmt::print(stderr, "{}", done ? "" : done.error().text() + "\n");
         return done ? 0 : 1;
     }
-    nlohmann::json report;
-    daemon::apply_options how = given.apply;
-    how.report = given.as_json ? &report : nullptr;
-    const result<> done = program.got_subcommand("apply")
-                              ? daemon::apply_files(how)
-                              : daemon::show_versions(given.versions, given.as_json);
-    if (!report.is_null()) {
-        daemon::print_json(report);
-    }
+    const result<> done = daemon::show_versions(given.versions, given.as_json);
     std::fflush(stdout);
     return done ? 0 : complain(done.error());
 }
@@ -305,31 +249,30 @@ int run_conversion(const conversion_options& how) {
 } // namespace
 
 int main(int argc, char** argv) {
-    daemon::setup_options wanted;
+    daemon::chosen_command chosen;
+    std::string report_file;
     doctor_options examined;
     conversion_options converted;
     setup::certificate_order ordered;
     apply_arguments applied;
-    daemon::add_options added;
     CLI::App program("lockstep-setup: the set-up of a cluster", "lockstep");
     program.set_version_flag("--version", LOCKSTEP_VERSION);
     program.require_subcommand(1);
-    add_setup(program, wanted);
-    add_addition(program, added);
-    add_apply(program, applied);
+    daemon::add_changing_commands(program, name_of_this_host(), chosen);
+    program.add_subcommand("report", "writes an archive for a bug report")
+        ->callback([&] { chosen = [&report_file] { return daemon::write_report(report_file); }; })
+        ->add_option("FILE", report_file, "by default lockstep-report-TIME.tar.gz");
+    add_versions(program, applied);
     add_certificates(program, ordered);
     add_doctor(program, examined);
     add_conversion(program, converted);
     CLI11_PARSE(program, argc, argv);
-    if (program.got_subcommand("setup") || program.got_subcommand("add")) {
-        const result<> done = program.got_subcommand("add")
-                                  ? daemon::add_service(added, name_of_this_host())
-                                  : daemon::set_up(wanted, name_of_this_host());
+    if (chosen) {
+        const result<> done = chosen();
         std::fflush(stdout);
         return done ? 0 : complain(done.error());
     }
-    if (program.got_subcommand("apply") || program.got_subcommand("apply-here") ||
-        program.got_subcommand("versions")) {
+    if (program.got_subcommand("apply-here") || program.got_subcommand("versions")) {
         return run_apply(program, applied);
     }
     if (program.got_subcommand("certificates")) {

@@ -4,7 +4,6 @@
 #include <grp.h>
 #include <net/if.h>
 #include <pwd.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -17,13 +16,12 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <nlohmann/json.hpp>
 
-#include "agent/daemon_client/client.hpp"
 #include "agent/drbdadm/last_valid.hpp"
 #include "agent/drbdadm/load.hpp"
 #include "daemon/base/process/printable.hpp"
 #include "daemon/base/process/run_to_end.hpp"
+#include "daemon/cli/lockstep_setup/actions/service_files.hpp"
 #include "daemon/cli/lockstep_setup/system_units.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
 #include "daemon/cli/setup/network.hpp"
@@ -34,33 +32,16 @@
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/base/text_file.hpp"
 
-namespace lockstep::recipe {
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(file_access, mode, group)
-} // namespace lockstep::recipe
-
 namespace lockstep::daemon {
-
-// A node of an earlier release sends fewer fields.
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(node_task, action, resource, nodes, disk, minor,
-                                                interface, packages, links, enabled, disabled,
-                                                files, access, network, started, required, owners)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(task_outcome, has_disk, problems, owners, is_of_0_3,
-                                                interface, disk_bytes, versions, locales)
 
 namespace {
 
-template <class Value>
-std::string encoded(const Value& what) {
-    return nlohmann::json(what).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
-}
-
+// What is no JSON is the node's error.
 template <class Value>
 result<Value> decoded(const std::string& text) {
-    try {
-        return nlohmann::json::parse(text).get<Value>();
-    } catch (const nlohmann::json::exception&) {
-        return fail(printable(cut_at_word(text, 1000)));
-    }
+    return value_in<Value>(json_in(text)).map_error([&text](const error&) {
+        return error{printable(cut_at_word(text, 1000)), {}, {}};
+    });
 }
 
 void note_owner(const std::filesystem::path& path, task_outcome& into) {
@@ -157,7 +138,9 @@ public:
         }
         made_.is_of_0_3 = false;
         survey_software();
-        survey_interface();
+        if (!task_.interface.empty()) {
+            survey_interface();
+        }
         survey_files();
         survey_units();
         return made_;
@@ -192,7 +175,11 @@ private:
     // An earlier run may have found other links.
     void survey_files() {
         for (const auto& [path, text] : task_.files) {
-            const std::string present = read_file_unchanged(path).value_or(text);
+            const result<std::string> read = read_file_unchanged(path);
+            const std::string present = read.value_or(text);
+            if (read) {
+                made_.earlier.files.insert(path);
+            }
             const bool is_ours = path == recipe::links_file_of(task_.resource) &&
                                  present.starts_with(text.substr(0, text.find("\nlink(")));
             if (present != text && !is_ours) {
@@ -212,6 +199,8 @@ private:
     }
 
     void survey_units() {
+        made_.earlier.enabled = units_with(task_.disabled, "UnitFileState", "enabled");
+        made_.earlier.active = units_with(stopped_units(), "ActiveState", "active");
         for (const std::string& each : units_with(task_.required, "LoadState", "not-found")) {
             made_.problems.push_back(
                 fmt::format("systemd has no unit {}, which a step runs", each));
@@ -237,7 +226,10 @@ private:
 
     std::vector<std::string> stopped_units() const {
         std::vector<std::string> all = task_.disabled;
-        all.insert(all.end(), task_.started.begin(), task_.started.end());
+        std::ranges::copy_if(task_.started, std::back_inserter(all),
+                             [this](const std::string& each) {
+                                 return std::ranges::count(task_.disabled, each) == 0;
+                             });
         return all;
     }
 
@@ -263,9 +255,13 @@ private:
 
     setup::disk_use disk_use() const {
         const std::string host = drbdadm::node_name();
-        return {task_.disk, task_.minor, task_.nodes.at(0) == host,
+        return {task_.disk,
+                task_.minor,
+                task_.nodes.at(0) == host,
                 drbdadm::read_as_handler(files_.drbd, host).find(task_.resource) != nullptr,
-                task_.nodes.size() > 2};
+                task_.nodes.size() > 2,
+                task_.has_spare_slots,
+                task_.device_uuid};
     }
 
     result<> bring_up() const {
@@ -295,12 +291,12 @@ private:
                 return written;
             }
         }
-        return {};
+        return task_.files.empty() ? result<>{} : write_manifest(task_);
     }
 
     // Each reload of systemd takes long, so there is one, and it comes last.
     result<> switch_units() const {
-        if (!has_systemd() || task_.files.empty()) {
+        if (!has_systemd() || task_.enabled.empty()) {
             return {};
         }
         setup::command enable = {"systemctl", "--no-reload", "enable"};
@@ -351,28 +347,22 @@ result<std::string> run_task_here(const std::string& text, const setup_files& fi
     return decoded<node_task>(text).and_then(
         [&files](const node_task& task) -> result<std::string> {
             if (task.action == "owners") {
-                return encoded(owners_of_configured_links(files));
+                return json_text(owners_of_configured_links(files));
             }
             if (task.nodes.empty() || (task.action != "survey" && task.action != "prepare")) {
                 return fail("this node does not know the task: upgrade it");
             }
             task_runner runner(task, files);
-            return encoded(task.action == "survey" ? runner.survey() : runner.prepare());
+            return json_text(task.action == "survey" ? runner.survey() : runner.prepare());
         });
 }
 
+task_outcome survey_here(const node_task& task, const setup_files& files) {
+    return task_runner(task, files).survey();
+}
+
 result<task_outcomes> run_on_all_nodes(const node_task& task) {
-    const owned_fd file(::memfd_create("task", MFD_CLOEXEC));
-    request made;
-    made.what = verb::run_task;
-    made.argument = fmt::format("/proc/{}/fd/{}", ::getpid(), file.get());
-    const std::chrono::seconds limit(task.action == "owners" ? 10 : 660);
-    return write_whole(file.get(), made.argument, encoded(task))
-        .and_then([&] { return ask(made, limit); })
-        .and_then([](const answer& said) {
-            return said.code == 0 ? decoded<std::map<std::string, std::string>>(said.text)
-                                  : fail(said.text);
-        })
+    return relay_task(json_text(task), std::chrono::seconds(task.action == "owners" ? 10 : 660))
         .map([](const auto& texts) {
             task_outcomes all;
             for (const auto& [node, text] : texts) {
@@ -444,17 +434,22 @@ std::uint64_t size_of_disk(const std::string& path) {
     return static_cast<std::uint64_t>(std::max<off_t>(::lseek(disk.get(), 0, SEEK_END), 0));
 }
 
-result<> problems_in(const task_outcomes& all) {
-    std::string text;
+std::string problems_text(const task_outcomes& all) {
+    std::vector<std::string> lines;
     for (const auto& [node, outcome] : all) {
         for (const std::string& each : outcome.problems) {
-            text += fmt::format("\non {}: {}", node, printable(each));
+            lines.push_back(fmt::format("on {}: {}", node, printable(each)));
         }
     }
     for (const error& each : differing_owners(all)) {
-        text += "\n" + each.text();
+        lines.push_back(each.text());
     }
-    return text.empty() ? result<>{} : fail("correct this, and repeat the same command:" + text);
+    return fmt::to_string(fmt::join(lines, "\n"));
+}
+
+result<> problems_in(const task_outcomes& all) {
+    const std::string text = problems_text(all);
+    return text.empty() ? result<>{} : fail("correct this, and repeat the same command:\n" + text);
 }
 
 } // namespace lockstep::daemon

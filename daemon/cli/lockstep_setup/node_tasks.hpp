@@ -9,7 +9,12 @@
 #include <vector>
 
 #include "daemon/cli/lockstep_setup/this_setup.hpp"
+#include "daemon/cli/lockstep_setup/transaction/json_fields.hpp"
 #include "daemon/cli/recipe/recipe.hpp"
+
+namespace lockstep::recipe {
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(file_access, mode, group)
+} // namespace lockstep::recipe
 
 namespace lockstep::daemon {
 
@@ -32,6 +37,21 @@ struct node_task {
     std::vector<std::string> started{};  // the units of the steps
     std::vector<std::string> required{}; // those that must exist
     std::vector<std::string> owners{};   // of the linked files on the first node: "user mysql"
+    std::uint64_t device_uuid = 0;       // for new metadata; see drop_replica
+    bool has_spare_slots = false;        // as in setup::disk_use
+
+    LOCKSTEP_FIELDS(node_task, action, resource, nodes, disk, minor, interface, packages, links,
+                    enabled, disabled, files, access, network, started, required, owners,
+                    device_uuid, has_spare_slots)
+};
+
+// What a node had of the files and units of a task, before it was prepared.
+struct earlier_state {
+    std::set<std::string> files{};
+    std::vector<std::string> enabled{};
+    std::vector<std::string> active{};
+
+    LOCKSTEP_FIELDS(earlier_state, files, enabled, active)
 };
 
 struct task_outcome {
@@ -43,12 +63,17 @@ struct task_outcome {
     std::uint64_t disk_bytes = 0;
     std::map<std::string, std::string> versions{}; // by package
     std::set<std::string> locales{};
+    earlier_state earlier{};
+
+    LOCKSTEP_FIELDS(task_outcome, has_disk, problems, owners, is_of_0_3, interface, disk_bytes,
+                    versions, locales, earlier)
 };
 
 using task_outcomes = std::map<std::string, task_outcome>; // by node; offline ones are missing
 
 result<task_outcomes> run_on_all_nodes(const node_task& task);
 result<std::string> run_task_here(const std::string& text, const setup_files& files);
+task_outcome survey_here(const node_task& task, const setup_files& files);
 
 // A replicated file keeps the number of its owner, whatever that means on the next node.
 std::vector<error> differing_owners(const task_outcomes& all);
@@ -58,6 +83,7 @@ std::vector<std::string> owners_of(const std::vector<std::string>& links);
 std::vector<std::string> differences_from(const std::string& first, const task_outcomes& all);
 // 0 if it cannot be opened.
 std::uint64_t size_of_disk(const std::string& path);
+std::string problems_text(const task_outcomes& all);
 // Fails with the problems of all nodes, and with their differing owners.
 result<> problems_in(const task_outcomes& all);
 // Fails with the command that installs what is missing.

@@ -6,10 +6,11 @@
 
 #include "daemon/cli/doctor/checks.hpp"
 #include "daemon/cli/doctor/report.hpp"
-#include "daemon/cli/lockstep_setup/json_output.hpp"
+#include "daemon/cli/lockstep_setup/joining/setup_invitations.hpp"
 #include "daemon/cli/lockstep_setup/this_setup.hpp"
 #include "daemon/cli/setup/commissioning.hpp"
 #include "daemon/cli/setup/interview.hpp"
+#include "daemon/cli/setup/keys.hpp"
 
 namespace lockstep::daemon {
 
@@ -30,7 +31,7 @@ result<setup::plan> planned(const setup::answers& wanted, const setup::survey& h
     });
 }
 
-nlohmann::json json_of(const setup::plan& what, const setup::answers& wanted) {
+nlohmann::json json_of_setup(const setup::plan& what, const setup::answers& wanted) {
     std::vector<std::string> files;
     for (const setup::planned_file& each : what.files) {
         files.push_back(each.path);
@@ -55,14 +56,22 @@ result<> consult_doctor(const setup::answers& wanted, const std::string& host) {
                : fail("the resource is set up, but you must correct the errors above");
 }
 
+result<> meet_the_others(const setup::plan& what, const setup::answers& wanted,
+                         const std::string& host) {
+    if (host != wanted.nodes[0].name || setup::is_complete(wanted, host)) {
+        return setup::join_the_others(what, wanted, host);
+    }
+    std::cout << "\nThe same answers as options, for scripts:\n"
+              << setup::command_line_of(wanted) << "\n\n"
+              << std::flush;
+    setup_invitations invitations(wanted);
+    return invitations.start().and_then([&] { return setup::join_the_others(what, wanted, host); });
+}
+
 result<> commission(const setup::plan& what, const setup::answers& wanted,
                     const std::string& host) {
     return setup::carry_out(what)
-        .and_then([&] {
-            std::cout << what.how_to_copy_keys << "\nOn the other nodes, unless that is done:\n"
-                      << setup::command_line_of(wanted) << "\n\n";
-            return setup::join_the_others(what, wanted, host);
-        })
+        .and_then([&] { return meet_the_others(what, wanted, host); })
         .and_then([&] {
             return what.loads_clone ? setup::hand_over_to_pacemaker(wanted, host) : result<>();
         })
@@ -80,32 +89,52 @@ result<> commission(const setup::plan& what, const setup::answers& wanted,
 
 } // namespace
 
-result<> set_up(setup_options how, const std::string& host) {
+result<std::string> setup_plan_text(setup_options how, const std::string& host) {
+    doctor::findings not_yet;
+    setup::survey here = setup::survey_of(read_setup(host, {}, not_yet));
+    here.has_certificate = true;
+    here.file = [read = here.file](const std::string& path) {
+        return path == setup::corosync_key ? std::optional<std::string>("") : read(path);
+    };
+    return setup::interview(how.given, here, nullptr, std::cerr)
+        .and_then([&] { return planned(how.given, here); })
+        .map([&how](const setup::plan& what) { return setup::text_of(what, how.given); });
+}
+
+result<> set_up(setup_options how, const std::string& host, nlohmann::json& report) {
     if (::geteuid() != 0) {
         return fail("only root can look at disks, and set them up");
     }
-    const bool asks = !how.yes && !how.as_json && ::isatty(STDIN_FILENO) != 0;
+    const change_options& wishes = how.change;
+    const bool asks = !wishes.is_confirmed && !wishes.as_json && ::isatty(STDIN_FILENO) != 0;
     doctor::findings not_yet;
     const setup::survey here = setup::survey_of(read_setup(host, {}, not_yet));
-    const auto what = setup::interview(how.given, here, asks ? &std::cin : nullptr,
-                                       how.as_json ? std::cerr : std::cout)
-                          .and_then([&] { return planned(how.given, here); });
+    const auto what =
+        setup::interview(how.given, here, asks ? &std::cin : nullptr, std::cout).and_then([&] {
+            return planned(how.given, here);
+        });
     if (!what) {
         return tl::unexpected(what.error());
     }
-    if (how.as_json) {
-        print_json(json_of(*what, how.given));
+    const bool changes =
+        !what->files.empty() || !what->key_commands.empty() || !setup::is_complete(how.given, host);
+    if (wishes.is_dry_run && wishes.as_json) {
+        report = json_of_setup(*what, how.given);
+        report["changes"] = changes;
         return {};
     }
     std::cout << setup::text_of(*what, how.given) << std::flush;
-    if (how.dry_run) {
+    if (wishes.is_dry_run) {
         return {};
     }
-    if (!how.yes && !asks) {
+    if (!wishes.is_confirmed && !asks) {
         return fail("nothing was changed", {}, "without a terminal it needs --yes");
     }
-    return (how.yes ? result<>{} : setup::confirm("\nDo that?", "nothing was changed"))
-        .and_then([&] { return commission(*what, how.given, host); });
+    return (wishes.is_confirmed ? result<>{} : setup::confirm("\nDo that?", "nothing was changed"))
+        .and_then([&] {
+            report["changed"] = changes;
+            return commission(*what, how.given, host);
+        });
 }
 
 } // namespace lockstep::daemon

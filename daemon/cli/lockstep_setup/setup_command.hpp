@@ -3,18 +3,18 @@
 
 #include <string>
 
+#include "daemon/cli/lockstep_setup/transaction/session.hpp"
 #include "daemon/cli/setup/answers.hpp"
-#include "kernel/base/error.hpp"
 
 namespace lockstep::daemon {
 
 struct setup_options {
-    setup::answers given;
-    bool yes = false;
-    bool dry_run = false;
-    bool as_json = false; // of a dry run
+    change_options change{};
+    setup::answers given{};
 };
 
-result<> set_up(setup_options how, const std::string& host);
+result<> set_up(setup_options how, const std::string& host, nlohmann::json& report);
+// It fails if something on this node is in the way.
+result<std::string> setup_plan_text(setup_options how, const std::string& host);
 
 } // namespace lockstep::daemon

@@ -25,7 +25,7 @@ namespace {
 constexpr std::int64_t seconds_per_day = 86'400;
 constexpr std::int64_t expiry_warning_days = 30;
 
-bool uses_tls(const config::resource& resource) {
+bool uses_tls_here(const config::resource& resource) {
     return config::has_tls(resource.net_options) ||
            std::ranges::any_of(resource.connections, [&](const config::connection& each) {
                return config::has_tls(each.net_options) &&
@@ -89,12 +89,13 @@ void check_kernel(doctor::findings& into) {
 
 } // namespace
 
-void check_this_host(const config::document& drbd, doctor::findings& into) {
+void check_this_host(const config::document& drbd, const std::string& gets_certificate,
+                     doctor::findings& into) {
     std::set<std::string> own_names;
     bool has_resources = false;
     for (const auto& each : drbd.resources) {
         has_resources |= each->me != nullptr;
-        if (each->me != nullptr && uses_tls(*each)) {
+        if (each->me != nullptr && each->name != gets_certificate && uses_tls_here(*each)) {
             own_names.insert(each->me->certificate_names());
         }
     }

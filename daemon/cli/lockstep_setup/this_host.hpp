@@ -6,6 +6,8 @@
 
 namespace lockstep::daemon {
 
-void check_this_host(const config::document& drbd, doctor::findings& into);
+// `gets_certificate`: a resource that needs none yet.
+void check_this_host(const config::document& drbd, const std::string& gets_certificate,
+                     doctor::findings& into);
 
 } // namespace lockstep::daemon

@@ -67,7 +67,12 @@ public:
         note_addresses();
         check_lvm_filter(made_, into_);
         if (is_root_on_that_host()) {
-            check_this_host(made_.drbd, into_);
+            check_this_host(made_.drbd, from_.added_resource, into_);
+        }
+        if (!from_.added_resource.empty()) {
+            made_.recorded.insert(from_.added_resource);
+            made_.boot_units.clear();
+            made_.drbd_service_is_disabled = false;
         }
         return std::move(made_);
     }

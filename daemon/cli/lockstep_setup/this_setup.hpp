@@ -17,6 +17,8 @@ struct setup_files {
     // The lockstep.conf that the cluster has now, when a new one is checked. A likely mistake is
     // then an error, unless this text has it too.
     std::optional<std::string> accepted_settings{};
+    // A change is about to give this resource its record, its certificates and its units.
+    std::string added_resource{};
 };
 
 // As the host of that name has it. What can't be read is a finding, and left out.

@@ -27,6 +27,8 @@ struct answers {
     std::string failover; // manual, lockstepd, pacemaker
     std::string secure;   // yes, no
     std::string token{};  // corosync's, in ms; empty: the usual one
+    // A pair gets the metadata of a mesh, so that it can become one while it runs.
+    bool has_spare_slots = false;
 
     bool is_secure() const { return secure == "yes"; }
     std::span<const member> members() const {

@@ -122,15 +122,11 @@ std::vector<command> missing_records(const answers& wanted) {
     return all;
 }
 
-struct replica_states {
-    std::vector<std::string> disks; // the first is this node's
-    bool has_given_up = false;
-    std::string tls_failure;
+result<> connection_lost(const std::string& resource) {
+    return fail("it does not connect to its peer", resource, "the log says why: journalctl -e");
+}
 
-    bool are_all(std::string_view state) const {
-        return !disks.empty() && std::ranges::count(disks, state) == std::ssize(disks);
-    }
-};
+} // namespace
 
 replica_states states_of(const std::string& resource) {
     using pointer = nlohmann::json::json_pointer;
@@ -142,18 +138,25 @@ replica_states states_of(const std::string& resource) {
     replica_states found;
     found.disks.push_back(status[0].value(pointer("/devices/0/disk-state"), "Diskless"));
     for (const auto& each : status[0]["connections"]) {
-        found.disks.push_back(each.value(pointer("/peer_devices/0/peer-disk-state"), "DUnknown"));
+        // A peer that has never answered may be marked as Outdated.
+        found.disks.push_back(
+            each.value("connection-state", "") == "Connected"
+                ? each.value(pointer("/peer_devices/0/peer-disk-state"), "DUnknown")
+                : "DUnknown");
         found.has_given_up |= each.value("connection-state", "") == "StandAlone";
         found.tls_failure = each.value("security-warning", found.tls_failure);
     }
     return found;
 }
 
-result<> connection_lost(const std::string& resource) {
-    return fail("it does not connect to its peer", resource, "the log says why: journalctl -e");
+bool is_complete(const answers& wanted, const std::string& host) {
+    const replica_states now =
+        wanted.disk_of(host).empty() ? replica_states{} : states_of(wanted.resource);
+    return !now.has_given_up && std::ranges::count(now.disks, "DUnknown") == 0 &&
+           !now.are_all("Inconsistent") &&
+           (wanted.failover != "lockstepd" ||
+            (missing_daemons(wanted, host).empty() && missing_records(wanted).empty()));
 }
-
-} // namespace
 
 static result<> run_shown(const daemon::program& what, const std::string& typed) {
     tell("+ " + typed);
@@ -179,7 +182,7 @@ result<> run_shell(const std::string& line) {
 }
 
 // A first node that was installed anew meets a peer that has the data, and must not outrank it.
-result<> begin_first_sync(const answers& wanted, bool brings_data) {
+static result<> begin_first_sync(const answers& wanted, bool brings_data) {
     replica_states now;
     wait_for(wanted.nodes[1].name + (wanted.is_mesh() ? " and " + wanted.nodes[2].name : ""), [&] {
         const replica_states before = std::exchange(now, states_of(wanted.resource));

@@ -2,6 +2,7 @@
 // standard output.
 #pragma once
 
+#include <algorithm>
 #include <string>
 
 #include "daemon/cli/setup/plan.hpp"
@@ -12,8 +13,20 @@ result<> run_all(const std::vector<command>& commands);
 result<> run_shell(const std::string& line);
 result<> carry_out(const plan& what);
 
-// On the first node: waits for the peers, creates the records, and promotes a new disk by force.
-result<> begin_first_sync(const answers& wanted, bool brings_data);
+struct replica_states {
+    std::vector<std::string> disks; // the first is this node's
+    bool has_given_up = false;
+    std::string tls_failure;
+
+    bool are_all(std::string_view state) const {
+        return !disks.empty() && std::ranges::count(disks, state) == std::ssize(disks);
+    }
+};
+
+replica_states states_of(const std::string& resource);
+
+// Whether the resource is connected and has data, and all nodes have their votes.
+bool is_complete(const answers& wanted, const std::string& host);
 
 // Waits for the others as long as they take. Only the first node changes anything.
 result<> join_the_others(const plan& what, const answers& wanted, const std::string& host);

@@ -26,19 +26,6 @@ namespace {
 
 namespace fs = std::filesystem;
 
-result<> is_free(const std::string& path) {
-    std::error_code ignored;
-    if (!fs::is_block_file(path, ignored)) {
-        return fail("this is no block device", path, "lsblk lists those of this node");
-    }
-    const int device = ::open(path.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC);
-    if (device < 0) {
-        return fail_errno(errno, "the disk is in use", path, "stop its user, which lsblk shows");
-    }
-    ::close(device);
-    return {};
-}
-
 // Names of the device mapper last by themselves.
 std::string lasting_name(const std::string& path) {
     std::set<std::string> names;
@@ -59,6 +46,19 @@ bool is_internal_to_lvm(const std::string& kernel_name) {
 }
 
 } // namespace
+
+result<> check_disk_is_free(const std::string& path) {
+    std::error_code ignored;
+    if (!fs::is_block_file(path, ignored)) {
+        return fail("this is no block device", path, "lsblk lists those of this node");
+    }
+    const int device = ::open(path.c_str(), O_RDONLY | O_EXCL | O_CLOEXEC);
+    if (device < 0) {
+        return fail_errno(errno, "the disk is in use", path, "stop its user, which lsblk shows");
+    }
+    ::close(device);
+    return {};
+}
 
 result<std::set<std::string>> signatures_on(const std::string& path) {
     const auto said =
@@ -103,7 +103,7 @@ std::vector<unused_disk> unused_disks() {
             path.starts_with("/dev/loop") || path.find("ublk") != std::string::npos;
         if (!may_be_ours && each.value("ro", nlohmann::json()) != true &&
             !is_internal_to_lvm(text(each, "kname")) &&
-            passed_over.insert(text(each, "kname")).second && is_free(path)) {
+            passed_over.insert(text(each, "kname")).second && check_disk_is_free(path)) {
             all.push_back({lasting_name(path), text(each, "size"), text(each, "fstype")});
         }
     }
@@ -115,13 +115,17 @@ result<disk_content> examine_disk(const disk_use& use) {
     if (found && found->contains("drbd") && use.is_configured) {
         return disk_content::metadata;
     }
-    if (const result<> free = is_free(use.path); !free || !found) {
+    if (const result<> free = check_disk_is_free(use.path); !free || !found) {
         return tl::unexpected(free ? found.error() : free.error());
     }
+    const std::string remedy = fmt::format(
+        "take another disk; or, if nobody needs that: wipefs --all {0} && blkdiscard --zeroout "
+        "--length 1M {0}",
+        use.path);
     if (found->contains("drbd") || (!found->empty() && !use.keeps_data)) {
         return fail(
             fmt::format("it holds {}, which would be overwritten", fmt::join(*found, " and ")),
-            use.path, "take another disk; or, if nobody needs that: wipefs --all " + use.path);
+            use.path, remedy);
     }
     std::vector<std::string> words = {"drbdmeta", "--dry-run", use.minor,  "v08",
                                       use.path,   "internal",  "create-md"};
@@ -144,7 +148,8 @@ result<disk_content> examine_disk(const disk_use& use) {
         words.insert(words.begin() + 1, "--force");
     }
     if (const auto said = daemon::run_to_end({words, {}, {}}); !said.good()) {
-        return fail("create-md would refuse it:\n" + said.output + said.end.complaint, use.path);
+        return fail("create-md would refuse it:\n" + said.output + said.end.complaint, use.path,
+                    has_data ? "" : remedy);
     }
     return has_data ? disk_content::data : disk_content::nothing;
 }

@@ -21,6 +21,8 @@ std::vector<unused_disk> unused_disks();
 // What wipefs finds there, such as "ext4" or "drbd".
 result<std::set<std::string>> signatures_on(const std::string& path);
 
+result<> check_disk_is_free(const std::string& path);
+
 bool is_mounted_at(const std::string& device, const std::string& directory);
 
 enum class disk_content : std::uint8_t {
@@ -35,6 +37,8 @@ struct disk_use {
     bool keeps_data = false;    // else the first sync overwrites it
     bool is_configured = false; // the resource's file is there already
     bool is_in_mesh = false;
+    bool has_spare_slots = false;  // a blank disk of a pair gets the metadata of a mesh
+    std::uint64_t device_uuid = 0; // for new metadata; 0: a random one
 };
 
 // Writes nothing. An error: why it can't be taken without a loss.

@@ -8,11 +8,6 @@ namespace lockstep::setup {
 
 namespace {
 
-constexpr const char* corosync_key = "/etc/corosync/authkey";
-constexpr const char* advice_after_reinstall =
-    "If this node was reinstalled and the others still run, they refuse these new keys.\n"
-    "Do not copy them then: see \"A reinstalled node\" in securing.md of the manual.\n";
-
 // An existing corosync.conf stays as it is.
 bool lacks_corosync_key(const answers& wanted, const survey& here) {
     return wanted.is_secure() && wanted.failover == "lockstepd" && here.cluster.empty() &&
@@ -53,19 +48,13 @@ result<> check_keys(const answers& wanted, const survey& here) {
         return {};
     }
     return fail("this node does not have the keys of the cluster yet", here.host,
-                fmt::format("run lockstep setup on {} first, and then copy them from there:{}",
+                fmt::format("run lockstep setup on {}, and paste the line that it prints; or copy "
+                            "them from there:{}",
                             wanted.nodes[0].name, lines));
 }
 
-std::string how_to_copy_keys(const answers& wanted, const survey& here) {
-    std::string lines;
-    for (const member& each : wanted.members().subspan(1)) {
-        lines += copy_lines(each.name, lacks_certificate(wanted, here) && !each.disk.empty(),
-                            lacks_corosync_key(wanted, here));
-    }
-    return lines.empty() ? ""
-                         : "\nCopy the keys from this node, in another terminal:" + lines + "\n" +
-                               advice_after_reinstall;
+bool founds_secure_cluster(const answers& wanted, const survey& here) {
+    return here.host == wanted.nodes[0].name && lacks_corosync_key(wanted, here);
 }
 
 } // namespace lockstep::setup

@@ -34,8 +34,11 @@ std::vector<command> commands_for_disk(const std::string& resource, const disk_u
     if (use.is_in_mesh) {
         create.push_back(std::string("--max-peers=") + bitmap_slots);
     }
+    const bool is_v09 = use.is_in_mesh || (use.has_spare_slots && disk == disk_content::nothing);
     if (disk == disk_content::nothing) {
-        all.push_back(create);
+        all.push_back(is_v09 == use.is_in_mesh ? create
+                                               : command{"drbdmeta", use.minor, "v09", use.path,
+                                                         "internal", "create-md", bitmap_slots});
     } else if (disk == disk_content::data) {
         create.insert(create.begin() + 1, "--force");
         all.push_back(create);
@@ -47,20 +50,26 @@ std::vector<command> commands_for_disk(const std::string& resource, const disk_u
             all.back().emplace_back("--node-id=0");
         }
     }
+    if (disk != disk_content::metadata && (use.device_uuid != 0 || is_v09 != use.is_in_mesh)) {
+        all.push_back(
+            {"drbdmeta", use.minor, is_v09 ? "v09" : "v08", use.path, "internal", "write-dev-uuid",
+             fmt::format("{:016X}", use.device_uuid != 0 ? use.device_uuid : generation | 1U)});
+    }
     all.push_back({"drbdadm", "adjust", resource});
     return all;
 }
 
 plan plan_for(const answers& wanted, const survey& here, std::vector<planned_file> files,
               disk_content disk) {
-    plan made{
-        commands_for_keys(wanted, here), how_to_copy_keys(wanted, here), std::move(files), {}};
+    plan made{commands_for_keys(wanted, here), std::move(files), {}};
     if (!wanted.disk_of(here.host).empty()) {
-        made.commands = commands_for_disk(wanted.resource,
-                                          {.path = wanted.disk_of(here.host),
-                                           .minor = wanted.minor,
-                                           .is_in_mesh = wanted.is_mesh()},
-                                          disk, here.generation);
+        made.commands = commands_for_disk(
+            wanted.resource,
+            {.path = wanted.disk_of(here.host),
+             .minor = wanted.minor,
+             .is_in_mesh = wanted.is_mesh(),
+             .has_spare_slots = wanted.has_spare_slots || founds_secure_cluster(wanted, here)},
+            disk, here.generation);
         made.brings_data = disk == disk_content::data;
     }
     made.loads_clone = wanted.failover == "pacemaker" && here.has_crmsh;

@@ -24,7 +24,6 @@ using command = std::vector<std::string>;
 
 struct plan {
     std::vector<command> key_commands; // they run before any file refers to the keys
-    std::string how_to_copy_keys;
     std::vector<planned_file> files;
     std::vector<command> commands; // that need no other node
     bool brings_data = false;

@@ -47,15 +47,6 @@ std::vector<std::string> own_addresses() {
     return all;
 }
 
-std::string resolved(const std::string& host) {
-    addrinfo* first = nullptr;
-    if (::getaddrinfo(host.c_str(), nullptr, nullptr, &first) != 0) {
-        return {};
-    }
-    const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned(first, ::freeaddrinfo);
-    return reachable_text(first->ai_addr);
-}
-
 // A file that can't be read is still in the way.
 std::optional<std::string> content_of(const std::string& path) {
     std::error_code ignored;
@@ -106,6 +97,15 @@ void compare_running_corosync(const doctor::corosync_conf& file, survey& into) {
 
 } // namespace
 
+std::string address_of_host(const std::string& host) {
+    addrinfo* first = nullptr;
+    if (::getaddrinfo(host.c_str(), nullptr, nullptr, &first) != 0) {
+        return {};
+    }
+    const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned(first, ::freeaddrinfo);
+    return reachable_text(first->ai_addr);
+}
+
 survey survey_of(const doctor::setup& configured) {
     survey here;
     here.host = configured.host;
@@ -137,7 +137,7 @@ survey survey_of(const doctor::setup& configured) {
         !files || content_of(files->client.certificate.path) || content_of(files->client.key.path);
     std::random_device dice;
     here.generation = std::uniform_int_distribution<std::uint64_t>()(dice) & ~std::uint64_t{1};
-    here.address_of = resolved;
+    here.address_of = address_of_host;
     here.file = content_of;
     return here;
 }

@@ -36,6 +36,9 @@ struct survey {
         file; // none: it is not there
 };
 
+// Empty: it has none that another node could reach.
+std::string address_of_host(const std::string& host);
+
 survey survey_of(const doctor::setup& configured);
 
 } // namespace lockstep::setup

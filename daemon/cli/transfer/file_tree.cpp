@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <set>
 #include <utility>
@@ -29,6 +30,8 @@ void add_entry(const std::string& path, std::size_t root_length, inode_set& hard
                                           found.st_gid, S_ISREG(found.st_mode) ? found.st_size : 0,
                                           found.st_mtime, path.substr(root_length));
     into.fingerprint += crc32c(std::as_bytes(std::span(facts)));
+    into.last_change_ns = std::max<std::int64_t>(
+        into.last_change_ns, found.st_ctim.tv_sec * 1'000'000'000 + found.st_ctim.tv_nsec);
     if (found.st_nlink == 1 || S_ISDIR(found.st_mode) ||
         hard_links.emplace(found.st_dev, found.st_ino).second) {
         ++into.files;

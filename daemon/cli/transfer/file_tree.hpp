@@ -11,6 +11,7 @@ struct file_tree {
     std::uint64_t bytes = 0; // that they occupy
     // Of the names, sizes, owners, modes and times of modification. `cp -a` preserves it.
     std::uint64_t fingerprint = 0;
+    std::int64_t last_change_ns = 0; // the newest ctime
 };
 
 // A file that vanishes meanwhile is left out.

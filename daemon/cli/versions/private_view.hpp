@@ -11,6 +11,8 @@ namespace lockstep::apply {
 
 // Moves this process into a new mount namespace. There, the directory of each path is a copy in
 // memory, in which the path can be replaced or removed. After an error nothing may be written.
+// The process must not have run a program before: the threads that start programs would stay
+// behind.
 result<> enter_private_view(const std::set<std::string>& paths);
 
 } // namespace lockstep::apply

@@ -18,6 +18,17 @@ from harness.runner import after, first_of, main, run_scenarios
 
 from reader import ADDRESSES, DISK, Reader
 
+# The manual of 0.3.0 had these procedures, and scripts may still follow them.
+REPLACE_A_NODE = """lockstep remove-node beta # alpha
+drbdadm create-md r0 # beta
+systemctl restart corosync # beta
+systemctl enable corosync drbdlinksclean # beta
+systemctl enable --now drbd lockstepd lockstep-leave # beta
+lockstep add-node beta # alpha"""
+REMOVE_A_RESOURCE = """lockstep demote r0 # alpha
+lockstep remove r0 # alpha
+drbdadm down r0 # both"""
+
 
 def the_first_page_gets_a_pair_running(reader):
     for node in reader.both:
@@ -138,7 +149,7 @@ def a_node_is_replaced(reader):
     beta.start()
     beta.run("ip", "addr", "add", f"{ADDRESSES['beta']}/24", "dev", "eth0")
     beta.shell("blkdiscard --force --zeroout /dev/sdb1; rm -rf /var/lib/lockstepd/* /var/lib/drbd/* /var/lib/corosync/*")
-    reader.types(blocks("doc/failover.md", "Replace a node", "sh")[0])
+    reader.types(REPLACE_A_NODE)
     reader.in_sync()
     until(lambda: "Safe: " in alpha.on_terminal("lockstep", "status", "all"), "status says Safe", 60)
     alpha.run("lockstep", "evict", "r0")
@@ -150,7 +161,7 @@ def a_node_is_replaced(reader):
 
 @after(a_node_is_replaced)
 def a_resource_is_removed(reader):
-    reader.types(blocks("doc/failover.md", "Remove a resource", "sh")[0])
+    reader.types(REMOVE_A_RESOURCE)
     for node in reader.both:
         expect(not is_serving(node) and node.try_run("pidof", "lockstep-engine").returncode, f"r0 runs on {node.name}")
 

@@ -90,15 +90,17 @@ def it_can_be_killed_at_each_step_and_repeated(it):
 
     def is_new_step(line):
         """a step that no earlier run has reached"""
-        return line.startswith(("+ ", "Version", "Preparing", "Waiting", "lockstep:", "notes runs")) and line not in seen
+        return line.startswith(("+ ", "Version", "[", "lockstep:", "notes runs")) and line.split("] ")[-1] not in seen
     while True:
-        line = Lines(it.beta.command(*ADD, "--yes")).wait(is_new_step, 120)[-1]
-        expect(not line.startswith("lockstep:"), f"after {sorted(seen)}: {line}")
+        command = Lines(it.beta.command(*ADD, "--yes"))
+        line = command.wait(is_new_step, 120)[-1]
+        expect(not line.startswith("lockstep:"), f"after {sorted(seen)}: {command.all[-20:]}")
         if line.startswith("notes runs"):
             break
-        seen.add(line)
+        seen.add(line.split("] ")[-1])
         it.beta.shell("pkill -KILL -f '^[^ ]*lockstep[^ ]* add notes|^mkfs' || true")
-        until(lambda: it.beta.try_run("pgrep", "-x", "mkfs.*|drbdlinks|u?mount|drbdadm|lockstep").returncode, "its programs end")
+        until(lambda: it.beta.try_run("pgrep", "-x", "mkfs.*|drbdlinks|u?mount").returncode, "its programs end")
+    same(command.process.wait(), 0)
     expect(len(seen) >= 10, f"only these steps: {seen}")
     same(it.beta.shell("cat /var/lib/notes/old /etc/notes.conf; ls /srv/notes/var/lib/notes"),
          "beta\nlisten 10.78.0.100\ninitialized\nold\n")
@@ -154,12 +156,19 @@ def pacemaker_gets_the_same_recipe():
         alpha.shell("lockstep add-node beta && lockstep add-node gamma")
         refused(alpha, *ADD, "--yes", saying="Pacemaker cannot run a step 'command'")
         alpha.write("/etc/lockstep/recipes/notes.conf", re.sub(r"command notes .*", lambda _: step, RECIPE))
+        alpha.write("/tmp/failing", re.sub(r"command notes .*", "ocf heartbeat:Dummy { state /none/notes; }", RECIPE))
+        refused(alpha, *ADD[:4], "/tmp/failing", *ADD[5:], "--yes", saying="The change was put back", seconds=180)
+        same((gamma.run("crm", "configure", "show").count("notes"), beta.run("wipefs", "/dev/new")), (0, ""))
         has(alpha.run(*ADD, "--yes", seconds=180), "colocation notes-service-with-disk", "notes runs on alpha")
         same(gamma.run("crm_resource", "--resource", "notes-3-Dummy", "--get-parameter", "fake"), "a \"b\" 'c' $d \\e\n")
         has(alpha.run(*ADD, "--yes"), "has its service already")
         alpha.run("lockstep", "doctor")
         alpha.wait_for(disks="UpToDate/UpToDate", resource="notes", seconds=120)
         cluster.settle()
+        for words, saying in (("replicas notes alpha gamma --yes", "crm configure edit"), ("invite delta", "crm cluster join"),
+                              ("retire notes --yes", "crm configure delete"), ("shutdown --yes", "crm cluster stop")):
+            refused(gamma, "lockstep", *words.split(), saying=saying)
+        has(gamma.run("lockstep", "report", "/tmp/report.tar.gz", seconds=120), "The report is in")
         with cluster.slow_to_boot(alpha):
             cluster.switch.pull_plug(alpha)
             cluster.until_runs("notes-5-tickle", beta, 90)

@@ -196,16 +196,14 @@ def a_disconnected_link_stays_so_and_the_others_get_their_options(it):
 
 def a_failed_adjustment_gives_its_reason(it):
     """Only an attach finds that the metadata are those of another node."""
-    before = version(it)
     it.gamma.shell("drbdmeta --force - v09 /dev/spare internal create-md 2 && "
                    "drbdmeta - v09 /dev/spare internal dump-md | sed 's/^node-id .*/node-id 0;/' >/tmp/dump && "
                    "drbdmeta --force - v09 /dev/spare internal restore-md /tmp/dump")
     edit(it.alpha, DB, *gammas_disk("/dev/spare"))
     said = refused(it.alpha, "lockstep", "apply", "--yes", saying="on gamma: drbdadm adjust has failed for db", seconds=180)
-    apply(it, before)
     it.gamma.run("blkdiscard", "-fz", "/dev/spare")
     expect(re.search(r"has failed for db: .*node", said), said)
-    has(said, f"lockstep apply {before} goes back")
+    has(said, "The change was put back")
     until(lambda: disk_of(it.gamma) == "UpToDate", "gamma has its disk again")
     it.whole()
 
@@ -266,8 +264,9 @@ def a_pair_becomes_a_mesh_and_a_removed_host_is_forgotten(it):
 def a_service_that_stays_down_is_an_error(it):
     before = version(it)
     edit(it.alpha, SETTINGS, "touch /run/db", "touch /no/db")
-    has(refused(it.alpha, "lockstep", "apply", "--yes", saying="the services of db ran before", seconds=180),
+    has(refused(it.alpha, "lockstep", "apply", "--yes", "--keep", saying="the services of db ran before", seconds=180),
         "the services of app ran before", "/no/db", f"lockstep apply {before} goes back")
+    same(it.places().get("db"), None)
 
 
 def run():

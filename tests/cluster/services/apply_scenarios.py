@@ -163,7 +163,7 @@ def of_two_concurrent_changes_one_is_refused(it):
     said = {node: each.communicate(timeout=60 * SLOWNESS)[0].decode() for node, each in asking.items()}
     winner, loser = sorted(asking, key=lambda node: asking[node].returncode)
     same([asking[winner].returncode, asking[loser].returncode], [0, 1])
-    has(said[loser], "another change became version")
+    has(said[loser], "another change")
     are_equal(it)
     has(files(it.beta), f"from {winner.name}")
     same(version(it), before + 1)

@@ -230,13 +230,6 @@ def files_that_just_miss_the_file_system_leave_the_service_running(site):
     same(served_text(site.client, site.alpha.address), "alpha\n")
 
 
-def go_back(site, advice):
-    """Runs the commands that a failed add has printed."""
-    for names, commands in re.findall(r"^  on ([a-z ]+): (.*)", advice.partition("The service is down.")[2], re.M):
-        for name in names.split(" and "):
-            getattr(site, name).shell(commands)
-
-
 def remove_services(site):
     site.alpha.shell("sed -i '/^    services {/,/^    }/d' /etc/lockstep.conf; lockstep apply --yes")
     until(lambda: site.alpha.try_run("mountpoint", "/srv/notes").returncode, "the file system is unmounted", 60)
@@ -245,8 +238,7 @@ def remove_services(site):
 def a_repeated_add_serves_what_the_old_server_has_stored_meanwhile(site):
     site.alpha.run("touch", "/run/broken")
     done = try_add(site, "notes", "notes", "--yes")
-    ended(done, 1)
-    go_back(site, done.stdout)
+    ended(done, 1, "The change was put back")
     before = served_text(site.client, site.alpha.address)
     site.alpha.shell("rm /run/broken; echo later >>/var/lib/notes/text")
     add(site, "notes", "notes")
@@ -266,7 +258,7 @@ def a_copy_that_has_served_is_neither_replaced_nor_used_unasked(site):
 def add_fails_if_nothing_listens_at_the_service_address(site):
     remove_services(site)
     site.alpha.write("/etc/notes.address", "127.0.0.1")
-    ended(try_add(site, "notes", "notes", "--yes", "--use-copy"), 1, "runs on alpha, but it is not safe", ADDRESSES["notes"])
+    ended(try_add(site, "notes", "notes", "--yes", "--use-copy", "--keep"), 1, "runs on alpha, but it is not safe", ADDRESSES["notes"])
     site.alpha.write("/etc/notes.address", "")
 
 

@@ -10,7 +10,7 @@ import re
 import sys
 from concurrent.futures import ThreadPoolExecutor
 
-from harness.checks import ended, expect, until
+from harness.checks import ended, expect, refused, until
 from harness.corosync import Lines
 from harness.file_copies import run_scp_lines
 from harness.nodes import Cluster
@@ -56,8 +56,7 @@ def a_pair_takes_one_conversation_and_keeps_the_data_that_it_has():
             screen.shows("Waiting for beta")
             line = re.search(r"^lockstep setup .*?--port \d+", screen.text(), re.M | re.S).group() + " --yes"
             ended(beta.try_run("sh", "-c", line), 1, "does not have the keys", "scp -rp")
-            run_scp_lines(alpha, screen.text())
-            beta.shell(line)
+            beta.shell(re.search(r"lockstep join \S+", screen.text()).group())
             ended(beta.try_run("drbdadm", "status"), 0, "tls:yes")
             screen.shows("exit 0")
             keep_text("first-pair.md", "setup", screen.text().replace("exit 0", "").replace(
@@ -85,7 +84,7 @@ def data_outlives_two_nodes_that_are_each_told_to_be_the_first():
 
 def what_is_in_the_way_is_named_and_nothing_is_changed():
     with new_nodes("alpha", "beta") as (alpha, beta):
-        def refused(node, words, *said):
+        def is_refused(node, words, *said):
             state = "cksum /dev/sdb1 /etc/drbd.d/* /etc/lockstep.conf /etc/corosync/*.conf*"
             before = node.shell(state)
             ended(node.try_run(*words), 1, *said)
@@ -94,23 +93,23 @@ def what_is_in_the_way_is_named_and_nothing_is_changed():
         yes = [*SCRIPTED, "--yes"]
         ended(alpha.try_run(*SCRIPTED, "--dry-run"), 0, "Write /etc/drbd.d/r0.res", "drbdadm create-md r0")
         expect("/etc/drbd.d/r0.res" in json.loads(alpha.run(*SCRIPTED, "--dry-run", "--json"))["files"], "no plan in JSON")
-        refused(alpha, SCRIPTED, "Write /etc/drbd.d/r0.res", "it needs --yes")
-        refused(alpha, ["lockstep", "setup", "--yes"], "--first")
-        refused(alpha, [*yes, "--resource", '../x"; }'], "--resource", "letters and digits")
-        refused(alpha, [*yes, "--first-address", beta.address], f"this node has these: {alpha.address}")
-        refused(alpha, [*yes, "--port", "70000"], "from 1 to 65535")
+        is_refused(alpha, SCRIPTED, "Write /etc/drbd.d/r0.res", "it needs --yes")
+        is_refused(alpha, ["lockstep", "setup", "--yes"], "--first")
+        is_refused(alpha, [*yes, "--resource", '../x"; }'], "--resource", "letters and digits")
+        is_refused(alpha, [*yes, "--first-address", beta.address], f"this node has these: {alpha.address}")
+        is_refused(alpha, [*yes, "--port", "70000"], "from 1 to 65535")
         for node in (alpha, beta):
             node.run("mkfs.ext4", "-q", "/dev/sdb1")
-        refused(alpha, yes, "create-md would refuse it", "shrink that filesystem")
-        refused(beta, yes, "it holds ext4, which would be overwritten")
+        is_refused(alpha, yes, "create-md would refuse it", "shrink that filesystem")
+        is_refused(beta, yes, "it holds ext4, which would be overwritten")
         alpha.run("mount", "-r", "/dev/sdb1", "/mnt")
-        refused(alpha, yes, "busy")
+        is_refused(alpha, yes, "busy")
         beta.shell("blkdiscard -fz /dev/sdb1 && drbdmeta 0 v08 /dev/sdb1 internal create-md")
-        refused(beta, yes, "it holds drbd")
+        is_refused(beta, yes, "it holds drbd")
         beta.shell("sed -i s/node1/delta/ /etc/corosync/corosync.conf")
-        refused(beta, [*yes, "--third", "none", "--failover", "lockstepd"], "it has no node alpha")
+        is_refused(beta, [*yes, "--third", "none", "--failover", "lockstepd"], "it has no node alpha")
         beta.write("/etc/drbd.d/r0.res", "# somebody's\n")
-        refused(beta, [*yes, "--third", "none"], "/etc/drbd.d/r0.res", "exists with different content")
+        is_refused(beta, [*yes, "--third", "none"], "/etc/drbd.d/r0.res", "exists with different content")
 
 
 def a_secured_trio_fails_over():
@@ -119,8 +118,8 @@ def a_secured_trio_fails_over():
         words = [*SCRIPTED, "--third", "gamma", "--secure", "yes", "--yes"]
         with Screen(alpha, " ".join(words), 120, 150) as screen:
             screen.shows("Waiting for corosync")
-            ended(gamma.try_run(*words), 1, "gamma:/etc/corosync/authkey")
-            run_scp_lines(alpha, screen.text())
+            for node in beta, gamma:  # as scripts for 0.3.0 do, in place of lockstep join
+                run_scp_lines(alpha, refused(node, *words, saying=f"{node.name}:/etc/corosync/authkey"))
             beta.shell("mv /etc/tlshd.d /tmp/right && lockstep certificates beta && mv /etc/lockstep-ca/beta /etc/tlshd.d")
             runs = [beside.submit(node.run, *words, seconds=120) for node in (beta, gamma)]
             for node in nodes:

@@ -68,7 +68,7 @@ def nfs(version: int) -> Client:
                   begin=f"exec 9>>/mnt/{name}/{name}; flock 9 || exit",
                   write="echo $n | dd conv=fsync status=none >&9",
                   read=f"dd if=/mnt/{name}/{name} iflag=direct bs=1M status=none",
-                  on_server=f"chmod 777 /srv/data/export; {LATE_NOTIFICATION if version == 3 else ''}",
+                  on_server=LATE_NOTIFICATION if version == 3 else "true",
                   holds_on_server=f'grep ":$(stat -c %i /srv/data/export/{name}) " /proc/locks | grep POSIX')
 
 

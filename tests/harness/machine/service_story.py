@@ -141,11 +141,9 @@ def setup_makes_a_cluster_although_a_step_fails(site: Site) -> None:
     alpha.run("printf '#!/bin/sh\\nexit 1\\n' >/usr/local/sbin/drbdadm; chmod +x /usr/local/sbin/drbdadm\n"
               f"! PATH=/usr/local/sbin:$PATH {setup}; rm /usr/local/sbin/drbdadm", 600)
     alpha.run(f"systemd-run -q -u setup -p RemainAfterExit=yes -p StandardOutput=file:/run/setup.log {setup}")
-    for machine in site.beta, site.gamma:
-        keys = alpha.run(f"tar -cC / etc/corosync/authkey etc/lockstep-ca/{machine.name} 2>/dev/null | base64 -w0 || true")
-        machine.run(f"echo {keys} | base64 -d | tar -xC /; test ! -d /etc/lockstep-ca || "
-                    f"cp -a /etc/lockstep-ca/{machine.name} /etc/tlshd.d")
-    site.on([site.beta, site.gamma], lambda each: each.run(setup, 900))
+    invitations = {each: until(lambda name=each.name: alpha.run(f"cat /run/lockstep-invitations/{name} 2>/dev/null || true"),
+                               f"the invitation of {each.name}", 600) for each in (site.beta, site.gamma)}
+    site.on([site.beta, site.gamma], lambda each: each.run(f"lockstep join {invitations[each]}", 900))
     until(lambda: "Both nodes are UpToDate" in alpha.run("cat /run/setup.log"), "setup ends on alpha", 300)
     same(alpha.run("corosync-cmapctl -g totem.token"), f"totem.token (u32) = {site.token_ms}\n")
     site.on(site.all, lambda each: each.run(FEWER_TOKENS))
@@ -179,6 +177,14 @@ def a_planned_move(site: Site) -> None:
         if site.recipe == "nfs":
             notification_ends_the_grace_period(site.beta)
     site.clients_survive("planned move", move, site.beta)
+
+
+def one_command_grows_the_volumes_and_the_file_system(site: Site) -> None:
+    def grow() -> None:
+        site.gamma.run(f"lockstep grow {site.resource} 96M --yes", 900)
+    site.clients_survive("growth", grow, site.beta)
+    mebibytes = int(site.beta.run("df -BM --output=size /srv/data | tr -dc 0-9"))
+    expect(mebibytes > 64, f"the file system has {mebibytes} MiB")
 
 
 def a_reboot_of_the_primary(site: Site) -> None:
@@ -236,11 +242,12 @@ def room_and_package(build: Path, images: Path) -> tuple[Room, Path]:
     return room_for(images.resolve(), package, guest_suite(debian()), *PACKAGES, idle=IDLE, memory_mib=1024), package
 
 
-def story(is_pacemakers: bool) -> list[Callable[[Site], None]]:
+def story(is_pacemakers: bool, has_lvm: bool = False) -> list[Callable[[Site], None]]:
     return [setup_makes_a_cluster_although_a_step_fails,
             *([pacemaker_starts] if is_pacemakers else []),
             one_command_adds_the_service,
             a_planned_move,
+            *([one_command_grows_the_volumes_and_the_file_system] if has_lvm else []),
             a_reboot_of_the_primary,
             a_power_loss_of_the_primary,
             *([] if is_pacemakers else [an_outage_of_all_nodes,

@@ -1,0 +1,73 @@
+#include "daemon/cli/change/journal.hpp"
+
+#include <algorithm>
+#include <span>
+
+#include <fmt/format.h>
+#include <nlohmann/json.hpp>
+
+namespace lockstep::change {
+
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(action, name, arguments, text, runs, nodes, absent)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(step, forward, inverse, is_final)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(revision, term, count)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(journal, at, id, command, driver, now, steps, position,
+                                   keeps_failure, failure, obstacle, is_stuck, awaited, warnings,
+                                   deferred)
+
+static bool is_valid(const action& it) {
+    return it.runs <= place::nodes && it.absent <= if_offline::skipped &&
+           (it.runs != place::driver_on_node || it.nodes.size() == 1);
+}
+
+static bool is_valid(const journal& it) {
+    return it.now <= phase::kept && (!it.is_open() || it.position < it.steps.size()) &&
+           std::ranges::all_of(
+               it.steps,
+               [](const step& each) { return is_valid(each.forward) && is_valid(each.inverse); }) &&
+           std::ranges::all_of(it.deferred, [](const action& each) {
+               return is_valid(each) && each.nodes.size() == 1;
+           });
+}
+
+bool journal::can_be_put_back() const {
+    return is_open() && std::ranges::none_of(std::span(steps).first(position + 1), &step::is_final);
+}
+
+const action& journal::current() const {
+    return now == phase::forward ? steps.at(position).forward : steps.at(position).inverse;
+}
+
+std::string journal::progress_text() const {
+    const auto is_shown = [](const step& each) { return !each.forward.name.empty(); };
+    return now == phase::backward
+               ? "[back] " + current().text
+               : fmt::format("[{}/{}] {}",
+                             std::ranges::count_if(std::span(steps).first(position + 1), is_shown),
+                             std::ranges::count_if(steps, is_shown), current().text);
+}
+
+bool may_replace(const journal& stored, const journal& offered, revision base) {
+    return stored.at <= base || stored == offered;
+}
+
+std::string encode(const journal& what) {
+    return nlohmann::json(what).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+result<journal> decode_journal(std::string_view text) {
+    if (text.size() > journal_bytes_max) {
+        return fail(fmt::format("the steps of this change have {} KiB, and the limit is {} KiB",
+                                text.size() >> 10U, journal_bytes_max >> 10U),
+                    {}, "split the configuration into smaller files");
+    }
+    try {
+        auto made = nlohmann::json::parse(text).get<journal>();
+        return is_valid(made) ? result<journal>(std::move(made))
+                              : fail("the journal of a change is damaged");
+    } catch (const nlohmann::json::exception&) { // its text may quote a secret
+        return fail("the journal of a change is damaged");
+    }
+}
+
+} // namespace lockstep::change

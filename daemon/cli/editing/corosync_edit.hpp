@@ -1,0 +1,17 @@
+// Changes of the text of corosync.conf. No I/O.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "kernel/base/error.hpp"
+
+namespace lockstep::editing {
+
+// With one more node, which has an address for each link. The settings that hold only for the old
+// number of nodes are removed, and a config_version is raised.
+result<std::string> with_node(const std::string& text, const std::string& name, std::uint32_t id,
+                              const std::vector<std::string>& addresses);
+
+} // namespace lockstep::editing

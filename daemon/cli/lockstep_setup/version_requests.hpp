@@ -1,0 +1,39 @@
+// What lockstepd is asked about the versions of the configuration files.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include <nlohmann/json_fwd.hpp>
+
+#include "daemon/config/version.hpp"
+
+namespace lockstep::daemon {
+
+// This node's daemon: where its files are, and which version the cluster has chosen.
+struct daemon_places {
+    std::string node;
+    std::string state_directory;
+    std::string drbd_conf;
+    std::string settings;
+    std::uint64_t number = 0;
+    std::uint64_t id = 0;
+    std::string refusal{}; // why it takes no new version now
+
+    // The chosen version and those before it, the newest first.
+    std::vector<apply::version> history() const;
+    result<apply::file_set> files_of(std::uint64_t version_number) const;
+    result<apply::file_set> local_files() const;
+    apply::version next_version(apply::file_set files) const;
+};
+
+result<daemon_places> ask_for_places();
+// Also fails with the daemon's refusal.
+result<daemon_places> ask_for_open_places();
+
+// The findings of all nodes; see findings.hpp.
+result<nlohmann::json> check_version(const apply::version& what);
+// Returns when all online nodes have installed it, with each one's problem or an empty text.
+result<std::map<std::string, std::string>> submit_version(const apply::version& what);
+
+} // namespace lockstep::daemon

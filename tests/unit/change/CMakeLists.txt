@@ -1,0 +1,1 @@
+lockstep_test(transaction_test SOURCES transaction_test.cpp DEPENDS daemon/cli/change)
