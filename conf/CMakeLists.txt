@@ -4,7 +4,7 @@ install(FILES drbd.conf.example drbd.conf drbd.d/global_common.conf drbdlinks.co
 install(DIRECTORY corosync monitoring pacemaker DESTINATION ${CMAKE_INSTALL_DOCDIR}/examples
         USE_SOURCE_PERMISSIONS)
 
-install(DIRECTORY recipes DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep)
+install(DIRECTORY ansible recipes DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep)
 install(DIRECTORY recipe-helpers/ DESTINATION lib/lockstep/recipes USE_SOURCE_PERMISSIONS)
 install(DIRECTORY systemd/ DESTINATION lib/systemd/system)
 install(DIRECTORY scripts/ DESTINATION lib/drbd/scripts USE_SOURCE_PERMISSIONS)
