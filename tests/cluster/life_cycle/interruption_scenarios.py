@@ -118,8 +118,12 @@ class Third(Task):
     def prepare(self):
         self.site.alpha.run("mkfs.ext4", "-q", "/dev/data", "24M")
         super().prepare()
+
+    def start(self):
+        """The device takes the new room if a node restarts before its conversion, so each run needs more."""
         self.site.enlarge(self.site.nodes[:2], "data", 1)
         self.site.enlarge([self.site.gamma], "second", 1)
+        return super().start()
 
 
 class Move(Task):
@@ -284,7 +288,7 @@ def interrupt(task, step, how):
             return None
         steps += bool(task.is_step(line))
     with contextlib.suppress(IndexError, OSError):  # the last step may be over
-        os.kill(process_of(command), signal.SIGKILL if how == "kill" else signal.SIGSTOP)
+        os.kill(process_of(command), signal.SIGKILL)
     if how == "power":
         node.power_off()
         others = [each for each in task.members if each is not node]

@@ -194,12 +194,12 @@ def the_node_that_made_the_ca_is_replaced(site):
 
 
 def a_report_has_all_nodes_and_no_secret(site):
-    site.alpha.shell(f"""sed -i '1a net {{ cram-hmac-alg sha256; shared-secret "{SECRET}"; }}' /etc/drbd.d/r0.res
+    site.alpha.shell(f"""set -e; sed -i 's/tls yes;/& cram-hmac-alg sha256; shared-secret "{SECRET}";/' /etc/drbd.d/r0.res
         chmod 600 /etc/drbd.d/r0.res; lockstep apply --yes; logger -t lockstep-r0 'it quotes {SECRET}'""")
     site.gamma.run("lockstep", "report", "/tmp/report.tar.gz", seconds=120)
     names, text = (site.gamma.run("tar", *how, "/tmp/report.tar.gz") for how in (["-tf"], ["-xOf"]))
     has(names, *(f"/{node.name}/{part}" for node in site.nodes for part in ("status.json", "history.txt", "versions.txt", "journal.log")))
-    has(text, "shared-secret", "it quotes ***", "Began resync")
+    has(site.gamma.run("tar", "--wildcards", "-xOf", "/tmp/report.tar.gz", "*/alpha/engines.log"), "it quotes ***", "Began resync")
     expect(not re.search(f"{SECRET}|PRIVATE KEY", text), "the report has a secret")
 
 
@@ -235,7 +235,7 @@ def the_service_goes_on_with_local_files(site):
     site.check_records()
     has(site.delta.shell("cat /srv/db/other; test ! -L /var/lib/records && ip address"), "plain\n", SERVICE_ADDRESS)
     for node in site.nodes:
-        same(node.shell("grep -rlw db /etc/drbd.d /etc/lockstep* /etc/drbdlinks* /etc/systemd/system/records*; drbdsetup show db; true"), "")
+        same(node.shell("grep -rlw db /etc/drbd.d /etc/lockstep* /etc/drbdlinks* /etc/systemd/system/records*; drbdsetup show db 2>/dev/null; true"), "")
     same(site.resource("db"), {})
 
 

@@ -81,7 +81,7 @@ def two_replicas_and_a_tie_breaker_survive_the_loss_of_the_primary(site):
 def a_node_that_was_off_learns_of_the_retirement(site):
     has(site.gamma.run("lockstep", "retire", "db", "--yes", seconds=120), f"When {site.lost.name} is back")
     site.boot(site.lost)
-    until(lambda: site.lost.shell("drbdsetup show db; ls /etc/records.conf /etc/drbd.d/db.res 2>/dev/null; true") == "",
+    until(lambda: site.lost.shell("drbdsetup show db 2>/dev/null; ls /etc/records.conf /etc/drbd.d/db.res 2>/dev/null; true") == "",
           "the node has caught up", 60)
 
 
