@@ -27,6 +27,7 @@ constexpr std::chrono::seconds engine_command_limit{150};
 constexpr int adjust_attempts = 4;
 constexpr std::chrono::seconds adjust_again_after{1};
 constexpr std::chrono::seconds adjust_again_within{30};
+constexpr std::chrono::seconds primary_awaited_for{10};
 
 // Without that variable drbdadm would use the last valid version in place of a wrong one.
 finished_program run_drbdadm(const apply_here_options& how, std::vector<std::string> words) {
@@ -137,6 +138,9 @@ public:
                 return ready;
             }
         }
+        if (becomes_mesh()) {
+            await_primary();
+        }
         std::vector<std::string> words = {"adjust"};
         words.insert(words.end(), options_.begin(), options_.end());
         words.push_back(meant_peer_.empty() ? name() : name() + ":" + meant_peer_);
@@ -160,6 +164,20 @@ private:
     bool becomes_mesh() const {
         return running_ != nullptr && running_->me != nullptr && wanted_.is_mesh() &&
                !running_->me->node_id;
+    }
+
+    // A Primary that loses its peer while it still has the pair's fencing would freeze, and then
+    // refuse to become a mesh. So it goes first, which ends the link.
+    void await_primary() const {
+        const auto sees_primary = [this] {
+            const auto now = engine_state(name());
+            return now && std::ranges::count(now->connections, state::role::primary,
+                                             &control::connection_snapshot::peer_role) != 0;
+        };
+        for (const auto deadline = std::chrono::steady_clock::now() + primary_awaited_for;
+             sees_primary() && std::chrono::steady_clock::now() < deadline;) {
+            std::this_thread::sleep_for(std::chrono::milliseconds(50));
+        }
     }
 
     void plan() {
