@@ -5,7 +5,6 @@
 
 #include <cerrno>
 #include <cstdlib>
-#include <cstring>
 #include <filesystem>
 
 #include <fmt/chrono.h>
@@ -75,10 +74,8 @@ std::vector<std::string> known_secrets(const apply::file_set& present,
 // A very short secret would match all over the text, and show itself by that.
 std::string without_any(std::string text, const std::vector<std::string>& secrets) {
     for (std::string each : secrets) {
-        if (each.size() > 1 && each.front() == each.back() &&
-            std::strchr("\"'", each.front()) != nullptr) {
-            each = each.substr(1, each.size() - 2);
-        }
+        constexpr const char* around = " \t\r\n\"'";
+        each.erase(each.find_last_not_of(around) + 1).erase(0, each.find_first_not_of(around));
         for (std::size_t at = 0; each.size() >= 4 && (at = text.find(each, at)) != text.npos;
              at += 3) {
             text.replace(at, each.size(), "***");
