@@ -22,6 +22,9 @@ from harness.checks import SLOWNESS, Failed, until
 from harness.nodes import Cluster, Node
 
 TOKEN = int(1000 * SLOWNESS)  # ms; a lost node is noticed after 2.2 times that
+# After each message the token makes 30 idle rounds, which takes a quarter of the processors in some tests.
+FEWER_TOKENS = ("sed -i 's/^totem {/&\\n    seqno_unchanged_const: 2/' /etc/corosync/corosync.conf; "
+                "corosync-cmapctl -s totem.seqno_unchanged_const u32 2")
 
 
 class Lines:

@@ -20,7 +20,7 @@ from harness import TREE
 from harness.booted import BootedCluster
 from harness.checks import SLOWNESS, expect, until
 from harness.commands import run
-from harness.corosync import TOKEN, Lines
+from harness.corosync import FEWER_TOKENS, TOKEN, Lines
 from harness.nodes import NodeIsOff
 from harness.servers import SERVICE_ADDRESS, Site, server_root
 
@@ -102,6 +102,7 @@ class NewSite(Site):
         lines = {node: invitation_for(node, setup) for node in (self.beta, self.gamma)}
         self.on(list(lines), lambda node: node.run(*lines[node], seconds=180))
         ends_well(setup)
+        self.on(self.nodes[:3], lambda node: node.shell(FEWER_TOKENS))
 
     def invite(self, node, by, *options):
         invite = Lines(by.command("lockstep", "invite", node.name, *options))

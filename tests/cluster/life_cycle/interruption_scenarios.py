@@ -1,24 +1,24 @@
 """A command is killed, or its node loses power, at each of its steps, under a client that writes.
 
-    interruption_scenarios.py STAGE TASK kill|power [STEP...]     prints TAP
+    interruption_scenarios.py STAGE TASK HOW     prints TAP
 
-Without any help the cluster must then reach the old or the new state, and a repetition must finish the task.
+HOW is one of these:
+    kill     the command is repeated at once, and is killed at its next step
+    alone    the command is killed, and the cluster must reach the old or the new state without help
+    power    the same after a loss of the command's node
 """
 
 import contextlib
-import itertools
 import os
 import re
 import signal
-import subprocess
 import sys
 from pathlib import Path
 
-from harness.checks import Failed, expect, until
+from harness.checks import SLOWNESS, Failed, expect, has, until
 from harness.corosync import Lines
 from harness.life_cycle import ADD, SETUP, ends_well, invitation_for, new_site, with_step
-from harness.runner import main
-from harness.tap import Tap
+from harness.runner import main, run_scenarios
 
 FILES = "cat /etc/drbd.d/*.res /etc/lockstep.conf /etc/corosync/corosync.conf"
 THREE = "lockstep replicas db alpha beta gamma:/dev/second --yes".split()
@@ -29,6 +29,7 @@ class Task:
     words = ()
     nodes = 3
     new = None
+    ends_by_itself = True
 
     def __init__(self, site):
         self.site = site
@@ -41,19 +42,24 @@ class Task:
         self.site.until_safe("db")
 
     def start(self):
-        return Lines(self.site.alpha.command(*self.words))
+        return Lines(self.victim().command(*self.words))
 
-    def is_step(self, line):
-        return re.match(r"\[\d+/\d+\]", line)
+    def step_in(self, line):
+        """Its text without the numbers, which differ between runs."""
+        return re.match(r"\[\d+/\d+\]", line) and re.sub(r"\d+| \(run by.*", "", line)
+
+    def follow(self, line, command):
+        """What the administrator does on seeing that line."""
+
+    def begin_again(self):
+        """From the new state. False: that needs new nodes."""
+        return False
 
     def state(self):
         return self.site.good_copies("db")
 
-    def is_new_state(self):
-        return self.state() == self.new
-
-    def victim(self, command):
-        return self.site.alpha, command
+    def victim(self):
+        return self.site.alpha
 
     def await_end(self):
         def has_ended():
@@ -68,9 +74,6 @@ class Task:
         until(lambda: len({node.shell(FILES) for node in self.members}) == 1, "all nodes have the same files")
         if self.site.resource("db"):
             self.site.until_safe("db")
-
-    def repeat(self):
-        ends_well(self.start())
 
 
 class Add(Task):
@@ -98,7 +101,7 @@ class Apply(Task):
 
     def start(self):
         if "command early" not in (text := self.site.alpha.run("cat", "/etc/lockstep.conf")):
-            self.site.alpha.write("/etc/lockstep.conf", with_step(text, 'start "true"; stop "true";'))
+            self.site.alpha.write("/etc/lockstep.conf", with_step(text, 'start "touch /run/x"; stop "rm -f /run/x"; monitor "test -e /run/x";'))
         return super().start()
 
     def state(self):
@@ -108,6 +111,10 @@ class Apply(Task):
         if not self.state():
             self.site.alpha.shell("sed -i '/command early/d' /etc/lockstep.conf")
         super().check()
+
+    def begin_again(self):
+        self.site.alpha.shell("sed -i '/command early/d' /etc/lockstep.conf; lockstep apply --yes", seconds=120)
+        return True
 
 
 class Third(Task):
@@ -127,9 +134,18 @@ class Third(Task):
 
 
 class Move(Task):
-    words = "lockstep replicas db beta gamma:/dev/second delta:/dev/second --yes".split()
+    """The Primary's node runs the command, and loses its replica."""
     nodes = 4
-    new = ["beta", "delta", "gamma"]
+    old_node, new_node = "alpha", "delta"
+    disks = {"alpha": "/dev/data", "delta": "/dev/second"}
+
+    @property
+    def words(self):
+        return f"lockstep replicas db beta gamma {self.new_node}:{self.disks[self.new_node]} --overwrite --yes".split()
+
+    @property
+    def new(self):
+        return sorted(["beta", "gamma", self.new_node])
 
     def prepare(self):
         super().prepare()
@@ -137,11 +153,24 @@ class Move(Task):
         self.site.alpha.run(*THREE, seconds=180)
         self.members = self.site.nodes
 
+    def step_in(self, line):
+        return super().step_in(re.sub("alpha|beta|gamma|delta", "", line))
+
+    def victim(self):
+        return getattr(self.site, self.old_node)
+
+    def begin_again(self):
+        self.old_node, self.new_node = self.new_node, self.old_node
+        self.victim().run("lockstep", "evict", "db", "--to", self.old_node)
+        self.site.until_safe("db")
+        return True
+
 
 class Grow(Task):
     """The file system is XFS, because ext4 needs a capability for that which these nodes lack."""
     words = "lockstep grow db --yes".split()
     new = True
+    old_size = 0
 
     def prepare(self):
         self.site.enlarge(self.site.nodes[:2], "data", 280)
@@ -149,10 +178,18 @@ class Grow(Task):
         self.site.start_server("xfs")
         self.site.alpha.run(*ADD, seconds=180)
         self.site.until_safe("db")
-        self.site.enlarge(self.site.nodes[:2], "data", 100)
+        self.begin_again()
+
+    def size(self):
+        return int(self.site.server_of("db").run("df", "--output=size", "/srv/db").split()[1])
 
     def state(self):
-        return int(self.site.server_of("db").run("df", "-BM", "--output=size", "/srv/db").split()[1].rstrip("M")) > 320
+        return self.size() > self.old_size
+
+    def begin_again(self):
+        self.old_size = self.size()
+        self.site.enlarge(self.site.nodes[:2], "data", 32)
+        return True
 
 
 class Shutdown(Task):
@@ -169,9 +206,8 @@ class Shutdown(Task):
                        node.try_run("test", "-e", "/run/lockstep-shutdown").returncode == 1 for node in self.members)
         until(self.site.despite_reboots(has_ended), "the cluster has started again", 150)
 
-    def repeat(self):
-        super().repeat()
-        self.await_end()
+    def begin_again(self):
+        return True
 
 
 class Invite(Task):
@@ -179,18 +215,13 @@ class Invite(Task):
     nodes = 4
     guest = "delta"
     new = (["alpha", "beta", "delta", "gamma"], ["alpha", "beta"], True)
-    joining = None
 
-    def start(self):
-        invite = Lines(self.site.alpha.command("lockstep", "invite", self.guest))
-        if invite.wait(lambda line: re.match(r"On \w+, run|Nothing needs", line), 120)[-1].startswith("On "):
-            self.stop_joining()
-            self.joining = Lines(getattr(self.site, self.guest).command(*invite.wait(lambda line: "join" in line)[-1].split()))
-        return invite
+    def __init__(self, site):
+        super().__init__(site)
+        self.words = "lockstep", "invite", self.guest
 
-    def stop_joining(self):
-        if self.joining:
-            getattr(self.site, self.guest).try_run("pkill", "-KILL", "-f", "lockstep-setup join")
+    def follow(self, line, command):
+        join_if_invited(self.site, line, command)
 
     def state(self):
         return (sorted(each["name"] for each in self.site.status(self.site.gamma)["nodes"] if each["here"]),
@@ -205,6 +236,9 @@ class Replace(Invite):
 
     def prepare(self):
         super().prepare()
+        self.begin_again()
+
+    def begin_again(self):
         beta = self.site.beta
         beta.power_off()
         self.site.install(beta)
@@ -212,65 +246,59 @@ class Replace(Invite):
         beta.shell("wipefs --all /dev/first /dev/data")
         until(lambda: self.state()[:2] == (["alpha", "gamma"], ["alpha"]), "beta is missed")
         self.members = [self.site.alpha, self.site.gamma]
+        return True
 
     def check(self):
-        super().check() if self.is_new_state() else self.site.check_records()
+        super().check() if self.state() == self.new else self.site.check_records()
 
 
 class Setup(Task):
     """There is no cluster yet that could go on, so only the repetition finishes it."""
     words = SETUP
     new = ["alpha", "beta"]
-
-    def __init__(self, site):
-        super().__init__(site)
-        self.joining = {}
+    ends_by_itself = False
 
     def prepare(self):
         self.site.start_server()
 
-    def is_step(self, line):
-        return re.match(r"\+ |Waiting for", line)
+    def step_in(self, line):
+        return re.match(r"\+ |Waiting for", line) and re.sub("[0-9A-F]{16}", "", line)
+
+    def follow(self, line, command):
+        join_if_invited(self.site, line, command)
 
     def state(self):
         return self.site.good_copies("r0")
 
-    def await_end(self):
-        raise Repetition
-
-    def repeat(self):
-        setup = self.start()
-        while (line := setup.next(120)) is not None:
-            if found := re.match(r"On (\w+), run:", line):
-                node = getattr(self.site, found[1])
-                node.try_run("pkill", "-KILL", "-f", "lockstep-setup join")
-                self.joining[node] = Lines(node.command(*setup.next(10).split()))
-        for each in (setup, *self.joining.values()):
-            ends_well(each)
+    def check(self):
+        self.site.until_safe("r0")
+        self.site.check_records()
 
 
 class Join(Setup):
     """The join of beta, while setup waits."""
+    others = ()
 
     def prepare(self):
         super().prepare()
-        self.setup = super().start()
-        self.line = invitation_for(self.site.beta, self.setup)
-        self.joining[self.site.gamma] = Lines(self.site.gamma.command(*invitation_for(self.site.gamma, self.setup)))
+        setup = Lines(self.site.alpha.command(*SETUP))
+        self.words = invitation_for(self.site.beta, setup)
+        self.others = setup, Lines(self.site.gamma.command(*invitation_for(self.site.gamma, setup)))
 
-    def start(self):
-        return Lines(self.site.beta.command(*self.line))
+    def victim(self):
+        return self.site.beta
 
-    def victim(self, command):
-        return self.site.beta, command
-
-    def repeat(self):
-        for each in (self.start(), self.setup, *self.joining.values()):
+    def check(self):
+        for each in self.others:
             ends_well(each)
+        super().check()
 
 
-class Repetition(Exception):
-    """Nothing goes on by itself."""
+def join_if_invited(site, line, command):
+    if found := re.match(r"On (\w+), run:", line):
+        node = getattr(site, found[1])
+        node.try_run("pkill", "-KILL", "-f", "lockstep-setup join")
+        Lines(node.command(*command.next(10).split()))
 
 
 def process_of(command):
@@ -278,70 +306,79 @@ def process_of(command):
     return int(Path(f"/proc/{command.process.pid}/task/{command.process.pid}/children").read_text().split()[0])
 
 
-def interrupt(task, step, how):
-    """The line of that step; None: the command has fewer."""
-    node, command = task.victim(task.start())
-    steps = 0
-    while steps < step:
-        if (line := command.next(180)) is None:
-            ends_well(command)
-            return None
-        steps += bool(task.is_step(line))
-    with contextlib.suppress(IndexError, OSError):  # the last step may be over
-        os.kill(process_of(command), signal.SIGKILL)
-    if how == "power":
-        node.power_off()
-        others = [each for each in task.members if each is not node]
-        if len(others) >= 2 and not isinstance(task, Setup):
-            until(task.site.despite_reboots(lambda: not others[0].is_up or task.site.has_come_to_rest(others[0], node)),
-                  "the other nodes have done what they can", 150)
-            if others[0].is_up and task.site.change(others[0]).get("awaited"):
-                until(lambda: "has not ended" in others[0].run("lockstep", "status"), "status names the change")
-        task.site.boot(node)
-    return line
+def run_to_new_step(task, seen):
+    """The command, and the line of the first step that no run has reached; None: it has succeeded."""
+    command = task.start()
+    while (line := command.next(240 * SLOWNESS)) is not None:
+        task.follow(line, command)
+        if (step := task.step_in(line)) and step not in seen:
+            seen.add(step)
+            return command, line
+    ends_well(command)
+    return command, None
 
 
-def trial(task, step, how):
-    """What has happened; None: there is no such step."""
-    task.prepare()
-    old = task.state()
-    if (line := interrupt(task, step, how)) is None:
-        return None
-    try:
+def cut_power(task):
+    node = task.victim()
+    node.power_off()
+    others = [each for each in task.members if each is not node]
+    if len(others) >= 2 and task.ends_by_itself:
+        until(task.site.despite_reboots(lambda: not others[0].is_up or task.site.has_come_to_rest(others[0], node)),
+              "the other nodes have done what they can", 150)
+        if not isinstance(task, Shutdown) and task.site.change(others[0]).get("awaited"):
+            until(lambda: "has not ended" in others[0].run("lockstep", "status"), "status names the change")
+    task.site.boot(node)
+
+
+def reaches_new_state(task):
+    if task.ends_by_itself:
         task.await_end()
-        until(lambda: task.state() in (old, task.new), f"it has the old state {old} or the new one", 60)
-        task.check()
-        outcome = "finished" if task.site.change(task.site.gamma)["state"] == "finished" else "put back"
-    except Repetition:
-        outcome = "repeated"
-    task.repeat()
-    until(task.is_new_state, f"it has the state {task.new}", 60)
+    until(lambda: task.state() == task.new, f"it has the state {task.new}", 60)
     task.check()
-    return f"{line}: {outcome}"
 
 
-def run():
-    stage, name, how, *steps = sys.argv[1:]
+def interrupt_each_step(task, how, seen):
+    """True: no step is left. False: the rest needs new nodes."""
+    task.prepare()
+    while True:
+        old = task.state() if how != "kill" and task.ends_by_itself else None
+        command, line = run_to_new_step(task, seen)
+        if line is None:
+            reaches_new_state(task)
+            return True
+        print("#", line)
+        with contextlib.suppress(IndexError, OSError):  # the last step may be over
+            os.kill(process_of(command), signal.SIGKILL)
+        if how == "power":
+            cut_power(task)
+        if old is None:
+            continue
+        task.await_end()
+        if task.site.change(task.site.gamma)["state"] == "put-back":
+            print("#   is put back")
+            until(lambda its=old: task.state() == its, f"it has the old state {old}", 60)
+            task.check()
+            continue
+        reaches_new_state(task)
+        if not isinstance(task, Shutdown):
+            has(ends_well(task.start()), "already" if isinstance(task, (Add, Apply)) and "retire" not in task.words else "Nothing")
+        if not task.begin_again():
+            return False
+
+
+def each_step_can_be_interrupted(stage, name, how):
     kind = next(each for each in (Add, Retire, Apply, Third, Move, Grow, Shutdown, Invite, Replace, Setup, Join)
                 if each.__name__.lower() == name)
-    tap = Tap(1)
-    failures = []
-    for step in map(int, steps) if steps else itertools.count(1):
+    seen, is_done = set(), False
+    while not is_done:
         with new_site(f"{name}-{how}", stage, kind.nodes) as site:
             try:
-                if (said := trial(kind(site), step, how)) is None:
-                    expect(step > 1, "it has no steps")
-                    break
-                print("#", said)
-            except (Failed, subprocess.TimeoutExpired) as failure:
-                failures.append(step)
-                print(f"# step {step} FAILED: {failure}".replace("\n", "\n# "))
+                is_done = interrupt_each_step(kind(site), how, seen)
+            except Failed:
                 site.tell_all()
-                if len(failures) == 3:
-                    break
-    tap.result(f"{name} survives '{how}' at each step", not failures, f"the steps {failures}")
-    return tap.failed
+                raise
+    expect(len(seen) >= 2, f"only these steps: {seen}")
 
 
 if __name__ == "__main__":
-    main(run)
+    main(lambda: run_scenarios([each_step_can_be_interrupted], *sys.argv[1:]))

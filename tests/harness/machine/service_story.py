@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from harness.checks import expect, same, until
+from harness.corosync import FEWER_TOKENS
 from harness.machine.images import download
 from harness.machine.machine_pair import UNIT_FILES, guest_suite, install, room_for
 from harness.machine.machines import Machine, Room
@@ -27,9 +28,6 @@ IDLE = [*UNITS.split(), "samba-ad-dc", "corosync", "pacemaker", "open-iscsi", "i
 # An emulated machine on a busy one may be silent for seconds.
 TOKEN_S = 15
 PATIENCE = "common { net { ping-timeout 100; socket-check-timeout 10; } disk { c-min-rate 0; } }"
-# After each message the token makes 30 idle rounds, which takes a quarter of an emulated processor.
-FEWER_TOKENS = ("sed -i 's/^totem {/&\\n    seqno_unchanged_const: 2/' /etc/corosync/corosync.conf; "
-                "corosync-cmapctl -s totem.seqno_unchanged_const u32 2")
 # The test switches a machine off before Pacemaker asks for that.
 FENCE_AGENT = """#!/bin/sh
 grep -q metadata && echo '<resource-agent name="fence_done"><parameters/><actions/></resource-agent>'
