@@ -88,12 +88,15 @@ private:
         if (done.error().code == code_lost) {
             return done;
         }
-        // The failure may only mean that one of the nodes has just been lost.
-        return store().map([&] {
-            if (offline_among(next.nodes).empty()) {
-                handle(done.error());
-            }
-        });
+        // The failure may only mean that one of the nodes has just been lost. If it is a full disk
+        // that also fails the store, the other nodes must still learn of it.
+        if (result<> stored = store(); !stored && stored.error().code == code_lost) {
+            return stored;
+        }
+        if (offline_among(next.nodes).empty()) {
+            handle(done.error());
+        }
+        return {};
     }
 
     std::vector<std::string> offline_among(std::vector<std::string> nodes) const {
@@ -115,6 +118,8 @@ private:
         const std::string why = fmt::format("{} {} offline", fmt::join(offline, " and "),
                                             offline.size() == 1 ? "is" : "are");
         if (may_turn()) {
+            it_.keeps_failure =
+                false; // the action may have stopped anywhere, as with I/O suspended
             return turn(why);
         }
         it_.awaited = offline;

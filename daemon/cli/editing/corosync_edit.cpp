@@ -48,4 +48,20 @@ result<std::string> with_node(const std::string& text, const std::string& name, 
     return is_added ? result<std::string>(made) : fail("it has no nodelist");
 }
 
+std::optional<std::string> key_file_in(const std::string& text) {
+    std::optional<std::string> found;
+    std::istringstream lines(text);
+    for (std::string line; std::getline(lines, line);) {
+        const std::size_t colon = std::min(line.find(':'), line.size());
+        std::string key;
+        std::istringstream(line.substr(0, colon)) >> key;
+        if (key == "keyfile" && colon != line.size()) {
+            std::istringstream(line.substr(colon + 1)) >> found.emplace();
+        } else if (key == "key" && !found) {
+            found.emplace();
+        }
+    }
+    return found;
+}
+
 } // namespace lockstep::editing

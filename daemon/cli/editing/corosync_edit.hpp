@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -13,5 +14,8 @@ namespace lockstep::editing {
 // number of nodes are removed, and a config_version is raised.
 result<std::string> with_node(const std::string& text, const std::string& name, std::uint32_t id,
                               const std::vector<std::string>& addresses);
+
+// Empty: the text holds the key itself. None: it names no file, so the default applies.
+std::optional<std::string> key_file_in(const std::string& text);
 
 } // namespace lockstep::editing

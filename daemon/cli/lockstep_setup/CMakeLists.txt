@@ -14,7 +14,7 @@ lockstep_program(lockstep-setup
           joining/admission.cpp joining/certificate_plan.cpp joining/invite_command.cpp joining/join_command.cpp
           joining/setup_invitations.cpp
           transaction/action_table.cpp transaction/cluster_link.cpp transaction/driver.cpp transaction/journal_store.cpp
-          transaction/json_fields.cpp transaction/session.cpp transaction/supervisor.cpp
+          transaction/interrupt.cpp transaction/json_fields.cpp transaction/session.cpp transaction/supervisor.cpp
   DEPENDS agent/drbdadm agent/drbdmon daemon/cli/change daemon/cli/cman daemon/cli/doctor daemon/cli/editing
           daemon/cli/invitation daemon/cli/recipe daemon/cli/setup daemon/cli/transfer daemon/cli/versions
           daemon/cluster/store daemon/handlers daemon/cli/lint daemon/services/facts

@@ -9,6 +9,7 @@
 
 #include "daemon/cli/lockstep_setup/actions/add_copy.hpp"
 #include "daemon/cli/lockstep_setup/actions/added_service.hpp"
+#include "daemon/cli/lockstep_setup/actions/copy_passes.hpp"
 #include "daemon/cli/lockstep_setup/actions/file_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/resource_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/service_files.hpp"
@@ -113,7 +114,11 @@ private:
                        plan_.service.links,
                        plan_.service.initializers,
                        {},
-                       plan_.uses_copy};
+                       plan_.uses_copy,
+                       mount.directory + ".saved"};
+        for (int number = 2; has_entry_at(made.saved_directory); ++number) {
+            made.saved_directory = fmt::format("{}.saved-{}", mount.directory, number);
+        }
         for (const services::service_step& each : plan_.service.steps) {
             const auto* const agent = std::get_if<services::agent_step>(&each.what);
             for (const auto& [key, value] : agent != nullptr && agent->type == "tickle"

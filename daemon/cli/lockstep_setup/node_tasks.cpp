@@ -317,11 +317,7 @@ private:
         return done.and_then([] {
                        return run({"systemctl", "daemon-reload"});
                    })
-            .and_then([] {
-                ::sync(); // a unit that was still enabled after a crash would start without its
-                          // data
-                return result<>{};
-            });
+            .map(sync_unit_files); // a unit that is enabled after a crash starts without its data
     }
 
     const node_task& task_;

@@ -1,5 +1,8 @@
 #include "daemon/cli/lockstep_setup/system_units.hpp"
 
+#include <fcntl.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <filesystem>
 #include <iterator>
@@ -7,6 +10,7 @@
 #include <sstream>
 
 #include "daemon/base/process/run_to_end.hpp"
+#include "kernel/base/owned_fd.hpp"
 
 namespace lockstep::daemon {
 
@@ -41,6 +45,11 @@ std::set<std::string> units_reached(std::vector<std::string> from, const std::st
 bool has_systemd() {
     std::error_code ignored; // then it has none
     return std::filesystem::exists("/run/systemd/system", ignored);
+}
+
+void sync_unit_files() {
+    const owned_fd directory(::open("/etc", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    ::syncfs(directory.get());
 }
 
 std::vector<std::string> units_with(const std::vector<std::string>& units,

@@ -8,6 +8,9 @@ namespace lockstep::daemon {
 
 bool has_systemd();
 
+// Makes the changes in /etc durable. sync(2) would hang on any resource whose I/O is suspended.
+void sync_unit_files();
+
 // Those for which the property has this value.
 std::vector<std::string> units_with(const std::vector<std::string>& units,
                                     const std::string& property, const std::string& value);

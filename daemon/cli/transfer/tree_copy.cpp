@@ -180,6 +180,12 @@ private:
 
     result<> copy_directory(int source, const struct stat& found, const entry& target,
                             const std::string& path) {
+        if (struct statx more = {};
+            found.st_dev != device_ && (::statx(source, "", AT_EMPTY_PATH, 0, &more) != 0 ||
+                                        (more.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0)) {
+            errno = EXDEV; // a subvolume of Btrfs, which would otherwise become an empty directory
+            return checked(false, path);
+        }
         if (::mkdirat(target.directory, target.name.c_str(), 0700) != 0 && errno != EEXIST) {
             return checked(false, path);
         }

@@ -29,7 +29,8 @@ public:
     explicit tree_copy(std::set<std::string> excluded = {});
 
     // It keeps owners, modes, times, extended attributes, holes and hard links, follows no symbolic
-    // link, and enters no other file system. The destination is durable afterwards.
+    // link, and enters no mount point. It refuses a subvolume. The destination is durable
+    // afterwards.
     result<> run_pass(const std::string& from, const std::string& to, const progress& report);
 
 private:

@@ -141,7 +141,7 @@ class Move(Task):
 
     @property
     def words(self):
-        return f"lockstep replicas db beta gamma {self.new_node}:{self.disks[self.new_node]} --overwrite --yes".split()
+        return f"lockstep replicas db {self.new_node}:{self.disks[self.new_node]} beta gamma --overwrite --yes".split()
 
     @property
     def new(self):

@@ -60,11 +60,12 @@ def a_failed_add_leaves_the_old_server_with_all_records(site):
     """The server takes records on the resource for two seconds, before a later step fails."""
     site.alpha.write("/tmp/failing", RECIPE.replace("    address", """    command late {
         start "echo x >@directory@/outside; sleep 2; false"; stop "true"; monitor "false"; restarts 0; }\n    address"""))
+    site.alpha.write("/srv/db.saved/earlier", "")
     before = [node.shell(LOCAL_STATE) for node in (site.alpha, site.beta)]
     ended(site.alpha.try_run(*(word.replace("records", "/tmp/failing") for word in ADD), seconds=240), 1,
-          "command late", "The change was put back", "they are in /srv/db.saved")
+          "command late", "The change was put back", "they are in /srv/db.saved-2")
     site.check_records()
-    same(site.alpha.shell("cat /srv/db.saved/outside; rm -r /srv/db.saved"), "x\n")
+    same(site.alpha.shell("cat /srv/db.saved-2/outside; rm -r /srv/db.saved-2"), "x\n")
     for node in site.alpha, site.beta:
         node.try_run("rmdir", "/srv/db")
     same([node.shell(LOCAL_STATE) for node in (site.alpha, site.beta)], before)
@@ -110,6 +111,20 @@ def with_good_copies(site, least):
 
 def starts_of(node):
     return node.run("systemctl", "show", "--value", "--property=InvocationID", "records")
+
+
+def slow_resync(site, resource, is_slow):
+    edit = "1a disk { c-plan-ahead 0; resync-rate 250K; }" if is_slow else "/resync-rate/d"
+    site.alpha.shell(f"sed -i '{edit}' /etc/drbd.d/{resource}.res && lockstep apply --yes")
+
+
+def a_pair_that_is_put_back_has_a_running_tie_breaker(site):
+    command = Lines(site.alpha.command(*"lockstep replicas r0 alpha beta gamma --yes".split()))
+    command.wait(lambda line: re.match(r"\[.*as a mesh", line), 120)
+    site.alpha.run("pkill", "-INT", "-f", "lockstep-setup replicas")
+    command.wait(lambda line: "The change was put back" in line, 120)
+    until(lambda: "peer-client:yes" in site.alpha.run("drbdadm", "status", "r0"), "gamma is connected without a disk")
+    site.until_safe("r0")
 
 
 def a_pair_gets_a_third_replica_without_a_restart(site):
@@ -159,7 +174,7 @@ def a_replica_moves_with_the_service(site):
 
 def a_change_can_be_cancelled_and_blocks_others(site):
     """A slow resync keeps it under way."""
-    site.alpha.shell("sed -i '1a disk { c-plan-ahead 0; resync-rate 250K; }' /etc/drbd.d/db.res && lockstep apply --yes")
+    slow_resync(site, "db", True)
     words = "lockstep replicas db alpha beta gamma delta --overwrite --yes".split()
     for cancel in (lambda: site.alpha.run("pkill", "-INT", "-f", "lockstep-setup replicas"),
                    lambda: site.gamma.run("lockstep", "change", "--undo", seconds=120)):
@@ -170,7 +185,7 @@ def a_change_can_be_cancelled_and_blocks_others(site):
         cancel()
         running.wait(lambda line: "The change was put back" in line, 120)
         same((site.beta.try_run("drbdsetup", "status", "db").returncode, site.beta.run("wipefs", "/dev/data")), (10, ""))
-    site.alpha.shell("sed -i /resync-rate/d /etc/drbd.d/db.res && lockstep apply --yes")
+    slow_resync(site, "db", False)
     site.until_safe("db")
     site.check_records()
 
@@ -184,8 +199,14 @@ def the_node_that_made_the_ca_is_replaced(site):
     line = invitation_for(site.alpha, invite)
     refused(site.alpha, *line, saying="add --overwrite")
     site.alpha.shell("wipefs --all /dev/first /dev/data")
-    site.alpha.run(*line, seconds=180)
-    ends_well(invite)
+    site.alpha.run("systemctl", "mask", "lockstepd")
+    ended(site.alpha.try_run(*line, seconds=180), 1, "masked")
+    site.beta.run("pkill", "-INT", "-f", "lockstep-setup invite")
+    invite.wait(lambda text: "The change was put back" in text, 120)
+    same(len(site.status(site.beta)["nodes"]), 4)
+    site.alpha.shell("systemctl unmask lockstepd; systemctl enable --now corosync lockstepd lockstep-leave")
+    until(lambda: len(site.status(site.beta)["members"]) == 4, "alpha is online, without its replicas")
+    site.beta.run("lockstep", "invite", "alpha", seconds=180)
     same((site.good_copies("db"), site.good_copies("r0")), (["alpha", "delta", "gamma"], ["alpha", "beta"]))
     site.alpha.run("lockstep", "evict", "db", "--to", "alpha")
     site.until_safe("db")
@@ -216,13 +237,21 @@ def the_cluster_shuts_down_without_a_move_and_starts_by_itself(site):
     expect(not re.search(r"to (gamma|delta)", site.gamma.run("lockstep", "history").removeprefix(moves)), "the service has moved")
 
 
-def a_local_service_that_cannot_start_is_put_back(site):
+def a_failed_or_cancelled_retirement_is_put_back(site):
     site.gamma.write("/etc/systemd/system/records.service.d/picky.conf", "[Service]\nExecStartPre=mountpoint /srv/db\n")
     site.gamma.run("systemctl", "daemon-reload")
     ended(site.beta.try_run("lockstep", "retire", "db", "--keep-on", "gamma", "--yes", seconds=240), 1, "The change was put back")
     site.until_safe("db")
     site.check_records()
-    site.gamma.shell("rm /etc/systemd/system/records.service.d/picky.conf; systemctl daemon-reload; systemctl reset-failed")
+    site.gamma.shell("sed -i 's/=mountpoint.*/=-sh -c \"mountpoint \\/srv\\/db || sleep 5\"/' /etc/systemd/system/records.service.d/picky.conf; "
+                     "systemctl daemon-reload; systemctl reset-failed")
+    command = Lines(site.beta.command("lockstep", "retire", "db", "--keep-on", "gamma", "--yes"))
+    command.wait(lambda line: re.match(r"\[.*Enable and start the service on gamma", line), 120)
+    site.beta.run("pkill", "-INT", "-f", "lockstep-setup retire")  # gamma runs that step
+    command.wait(lambda line: "The change was put back" in line, 120)
+    site.until_safe("db")
+    site.check_records()
+    site.gamma.shell("rm /etc/systemd/system/records.service.d/picky.conf; systemctl daemon-reload")
 
 
 def the_service_goes_on_with_local_files(site):
@@ -248,6 +277,7 @@ def run():
             add_succeeds_and_changes_nothing_the_second_time,
             a_version_that_breaks_the_service_is_put_back,
             a_pair_gets_a_third_replica_without_a_restart,
+            a_pair_that_is_put_back_has_a_running_tie_breaker,
             an_invitation_expires,
             a_fourth_node_joins,
             a_replica_moves_with_the_service,
@@ -255,7 +285,7 @@ def run():
             the_node_that_made_the_ca_is_replaced,
             a_report_has_all_nodes_and_no_secret,
             the_cluster_shuts_down_without_a_move_and_starts_by_itself,
-            a_local_service_that_cannot_start_is_put_back,
+            a_failed_or_cancelled_retirement_is_put_back,
             the_service_goes_on_with_local_files,
         ], site, is_story=True)
         if failed:

@@ -29,6 +29,7 @@ struct cluster final : site {
     std::string failing;     // the text of an action that does its work, and then fails
     int calls_to_death = -1; // of store() and perform()
     bool dies_after_work = false;
+    bool fills_own_disk = false; // by the failing action
 
     const std::string& self() const override { return name; }
     void tell(const std::string&) override {}
@@ -37,6 +38,9 @@ struct cluster final : site {
         const bool dies = calls_to_death-- == 0;
         const bool is_taken = may_replace(stored, what, base) && (!dies || dies_after_work);
         stored = is_taken ? decode_journal(encode(what)).value() : stored;
+        if (fills_own_disk && done.ends_with(failing + ";")) {
+            return (fail)("the disk is full");
+        }
         return is_taken && !dies ? result<std::set<std::string>>(online)
                                  : (fail)("lost", {}, {}, code_lost);
     }
@@ -76,6 +80,14 @@ void a_failed_step_is_undone_with_those_before_it(void**) {
     assert_true(it.stored.now == phase::kept && it.marks.size() == 2);
 }
 
+void the_others_learn_of_a_failure_that_the_driver_cannot_store(void**) {
+    cluster it;
+    it.failing = "Set 0";
+    it.fills_own_disk = true;
+    assert_false(it.begin(marking_steps(2)).has_value());
+    assert_true(it.stored.now == phase::backward);
+}
+
 void after_a_final_step_a_failure_waits_for_the_administrator(void**) {
     cluster it;
     std::vector<step> steps = marking_steps(3);
@@ -95,7 +107,7 @@ void an_offline_node_is_needed_or_catches_up(void**) {
     steps[0].inverse = {"clear", "0", "Clear 0", place::nodes, {"b", "c"}, if_offline::deferred};
     steps[1].forward = {"set", "1", "Set 1", place::nodes, {"c"}};
     it.online.erase("c");
-    assert_true(it.begin(steps).has_value() && it.stored.now == phase::put_back);
+    assert_true(it.begin(steps, true).has_value() && it.stored.now == phase::put_back);
     assert_string_equal(it.stored.failure.c_str(), "c is offline");
     it.online.insert("c");
     assert_true(should_take_over(it.stored, "c", it.online));
@@ -151,6 +163,7 @@ void a_damaged_journal_is_refused(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(a_failed_step_is_undone_with_those_before_it),
+        cmocka_unit_test(the_others_learn_of_a_failure_that_the_driver_cannot_store),
         cmocka_unit_test(after_a_final_step_a_failure_waits_for_the_administrator),
         cmocka_unit_test(an_offline_node_is_needed_or_catches_up),
         cmocka_unit_test(an_action_of_one_node_is_handed_to_it),

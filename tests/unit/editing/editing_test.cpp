@@ -81,6 +81,12 @@ void a_third_node_ends_two_node(void**) {
     assert_false(with_node("totem {\n}\n", "c", 3, {"192.0.2.3"}).has_value());
 }
 
+void corosyncs_key_may_be_elsewhere(void**) {
+    assert_true(key_file_in("totem {\n  # keyfile: /old\n}\n") == std::nullopt);
+    assert_true(key_file_in("totem {\n  key: abc\n}\n") == "");
+    assert_true(key_file_in("totem {\n  keyfile: /root/k\n  key: abc\n}\n") == "/root/k");
+}
+
 } // namespace
 
 int main() {
@@ -89,6 +95,7 @@ int main() {
         cmocka_unit_test(a_resource_or_its_services_are_removed),
         cmocka_unit_test(wrong_braces_are_refused_with_their_line),
         cmocka_unit_test(a_third_node_ends_two_node),
+        cmocka_unit_test(corosyncs_key_may_be_elsewhere),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -115,6 +115,11 @@ public:
 
     // A copy that the administrator has chosen is newer than the originals anyway, and stays.
     result<> copy_back() {
+        if (move_.uses_copy) {
+            with_.warn(fmt::format("the old service has this node's earlier files again; what the "
+                                   "new one has written is on {}, and --use-copy serves it",
+                                   mount_.device));
+        }
         const result<> done = await_stop{move_.resource}.run(with_).and_then([this] {
             return move_.uses_copy
                        ? result<>{}
@@ -358,7 +363,7 @@ private:
         const std::int64_t handed_over = transfer::measure_tree(record_file_).last_change_ns;
         std::vector<copied_tree> changed;
         copied_tree rest{
-            mount_.directory, mount_.directory + ".saved", {"/lost+found", "/.lockstep-copy"}};
+            mount_.directory, move_.saved_directory, {"/lost+found", "/.lockstep-copy"}};
         for (const std::string& link : links_) {
             const transfer::file_tree copy = transfer::measure_tree(mount_.directory + link);
             if (copy.files != 0 &&

@@ -24,9 +24,10 @@ struct data_move {
     std::vector<std::string> initializers{};
     std::vector<std::string> scratch_files{}; // the steps write them, but they hold no data
     bool uses_copy = false;
+    std::string saved_directory{}; // for files outside the links; it does not exist yet
 
     LOCKSTEP_FIELDS(data_move, resource, device, directory, type, clone, links, initializers,
-                    scratch_files, uses_copy)
+                    scratch_files, uses_copy, saved_directory)
 };
 
 // Creates the file system unless there is one, mounts it, and copies while the service runs.

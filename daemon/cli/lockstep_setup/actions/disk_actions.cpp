@@ -272,6 +272,9 @@ result<> drop_replica::run(const apply_here_options& how) const {
 }
 
 result<> start_replica::run(const apply_here_options& how) const {
+    if (is_optional && !run_quietly({how.drbdadm, "-c", how.files.drbd, "sh-dev", resource})) {
+        return {};
+    }
     return run_quietly({how.drbdadm, "-c", how.files.drbd, "adjust", resource}).and_then([] {
         return has_systemd() ? run_quietly({"systemctl", "--no-reload", "enable", "drbd.service"})
                              : result<>{};

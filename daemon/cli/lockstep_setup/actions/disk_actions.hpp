@@ -106,8 +106,9 @@ struct start_replica {
     static constexpr const char* name = "start-replica";
     std::string resource{};
 
+    bool is_optional = false; // the node need not be a host of it
     result<> run(const apply_here_options& how) const;
-    LOCKSTEP_FIELDS(start_replica, resource)
+    LOCKSTEP_FIELDS(start_replica, resource, is_optional)
 };
 
 // The resource is down meanwhile.

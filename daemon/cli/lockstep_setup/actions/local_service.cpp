@@ -195,7 +195,7 @@ result<> start_local_service::run(driver&) const {
         all.commands.push_back({"systemctl", "--no-reload", "enable", each});
         all.commands.push_back({"systemctl", "start", each});
     }
-    return done.and_then([&] { return all.run(here); }).map([] { ::sync(); });
+    return done.and_then([&] { return all.run(here); }).map(sync_unit_files);
 }
 
 result<> stop_local_service::run(driver& with) const {

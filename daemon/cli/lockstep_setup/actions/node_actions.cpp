@@ -83,7 +83,12 @@ result<> write_node_file(const node_file& file) {
     const mode_t mask = ::umask(022);
     std::error_code ignored; // the write then fails, and names the path
     std::filesystem::create_directories(std::filesystem::path(file.path).parent_path(), ignored);
-    result<> written = replace_file(file.path, file.content.bytes, {.mode = file.mode});
+    struct stat old = {};
+    old.st_mode = 0600;
+    ::stat(file.path.c_str(), &old);
+    result<> written =
+        replace_file(file.path, file.content.bytes,
+                     {.mode = file.mode == node_file::same_mode ? old.st_mode & 0777U : file.mode});
     ::umask(mask);
     return written;
 }

@@ -24,6 +24,8 @@ struct run_commands {
 };
 
 struct node_file {
+    static constexpr unsigned same_mode = 0; // as the file that it replaces
+
     std::string path{};
     blob content{};
     unsigned mode = 0600;

@@ -90,6 +90,11 @@ result<> convert_metadata::run(driver& with) const {
             others.push_back(each);
         }
     }
+    // An interrupted conversion may have left the engine down.
+    if (const auto engine = with.link().ask_one(read_engine{resource}, node);
+        engine && !engine->is_up) {
+        (void)with.link().order(start_replica{resource}, {node}); // the wait below would fail
+    }
     if (slots == 0) {
         return on_primary(with, resource, "resume-io");
     }

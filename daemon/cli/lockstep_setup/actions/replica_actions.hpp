@@ -27,7 +27,7 @@ struct convert_metadata {
     std::string resource{};
     std::string node{};
     disks_by_node disks{}; // of all replicas
-    unsigned slots = 0;    // 0: it only resumes the I/O
+    unsigned slots = 0;    // 0: it only starts the engine, and resumes the I/O
 
     result<> run(driver& with) const;
     LOCKSTEP_FIELDS(convert_metadata, resource, node, disks, slots)

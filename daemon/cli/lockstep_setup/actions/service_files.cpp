@@ -35,6 +35,12 @@ std::string manifest_file(const std::string& resource) {
     return fmt::format("/etc/lockstep/services/{}.json", resource);
 }
 
+result<manifest> read_manifest(const std::string& resource) {
+    return read_file_unchanged(manifest_file(resource)).and_then([](const std::string& text) {
+        return value_in<manifest>(json_in(text));
+    });
+}
+
 // A word of a recipe as a pattern of fnmatch(3).
 std::string pattern_of(std::string word, const std::string& resource) {
     for (std::size_t at = 0; (at = word.find('@', at)) != std::string::npos;) {
@@ -151,9 +157,7 @@ result<node_task> read_service::run(const apply_here_options& how) const {
         }
     }
     const manifest listed =
-        read_file_unchanged(manifest_file(resource))
-            .and_then([](const std::string& text) { return value_in<manifest>(json_in(text)); })
-            .value_or(reconstruct_manifest(resource, directory));
+        read_manifest(resource).value_or(reconstruct_manifest(resource, directory));
     result<> done;
     for (const std::string& each : listed.files) {
         done = done.and_then([&] { return add_file(each, made); });
@@ -198,9 +202,9 @@ result<> unprepare_node::run(const apply_here_options& how) const {
         units.commands.push_back({"systemctl", "start"});
         std::ranges::copy(own.active, std::back_inserter(units.commands.back()));
     }
-    return remove_files(resource, added).and_then([&] { return units.run(how); }).map([] {
-        ::sync();
-    });
+    return remove_files(resource, added)
+        .and_then([&] { return units.run(how); })
+        .map(sync_unit_files);
 }
 
 change::step preparing_step(std::string text, const node_task& task, const task_outcomes& surveys) {
@@ -227,7 +231,9 @@ remove_service_files remove_service_files::of(const node_task& service) {
 }
 
 result<> remove_service_files::run(const apply_here_options&) const {
-    return remove_files(resource, files);
+    std::vector<std::string> all = read_manifest(resource).value_or(manifest{}).files;
+    all.insert(all.end(), files.begin(), files.end());
+    return remove_files(resource, all);
 }
 
 } // namespace lockstep::daemon

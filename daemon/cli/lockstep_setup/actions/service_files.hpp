@@ -55,7 +55,7 @@ struct unprepare_node {
 // `surveys`: of at least the nodes of the task.
 change::step preparing_step(std::string text, const node_task& task, const task_outcomes& surveys);
 
-// The units stay disabled.
+// These files, and those that the node's own list has. The units stay disabled.
 struct remove_service_files {
     static constexpr const char* name = "remove-service-files";
     std::string resource{};

@@ -388,7 +388,7 @@ private:
                              ? "the service moves away first, and then writes pause for a moment"
                              : "writes pause for a moment"),
                      convert_metadata{name_, node, old_disks_, slots_}, nodes_in(old_disks_)),
-                 in_driver("Resume the writes", convert_metadata{name_})});
+                 in_driver("Resume the writes", convert_metadata{name_, node})});
         }
     }
 
@@ -409,6 +409,12 @@ private:
         const edit_files widen = edit_files::between(survey_.files, widened_);
         const std::string applying = fmt::format("Apply {} with {}", name_, added);
         if (keeps_one) {
+            made_.notes.push_back(fmt::format("Until {} is in sync, the quorum needs both {}: the "
+                                              "loss of one stops the service until it is back.",
+                                              new_hosts_.front(), fmt::join(sources_, " and ")));
+            made_.add({{},
+                       on_nodes({new_hosts_.front()}, "Start the tie-breaker",
+                                start_replica{name_, true}, if_offline::deferred)});
             made_.add({in_driver(applying + ", as a mesh with quorum; writes pause for a moment",
                                  become_mesh{name_, sources_, widen}, sources_),
                        in_driver(fmt::format("Keep {} as a tie-breaker without a disk",
@@ -420,8 +426,10 @@ private:
         made_.add({on_nodes(added_, fmt::format("Start {} on {}", name_, added), start),
                    on_nodes(leaving, fmt::format("Stop {} on {}", name_, fmt::join(leaving, ", ")),
                             drop_replica{name_}, if_offline::deferred)});
-        made_.add(change::step{in_driver(fmt::format("Wait for the sync of {}", added),
-                                         await_replicas{name_, wanted_})});
+        made_.add(
+            {in_driver(fmt::format("Wait for the sync of {}", added),
+                       await_replicas{name_, added_}),
+             in_driver("Move the service back, if it has moved", move_primary{name_, sources_})});
     }
 
     void plan_removal() {

@@ -271,6 +271,16 @@ private:
                 removal.resource = name_;
                 made_.add(change::step{on_nodes(hosts, "Remove the files of its recipe", removal,
                                                 if_offline::deferred)});
+                node_list others;
+                for (const status::cluster_status::voter& each : survey_.cluster.voters) {
+                    if (std::ranges::count(hosts, each.name) == 0) {
+                        others.push_back(each.name); // it may have had a replica
+                    }
+                }
+                made_.add(change::step{
+                    on_nodes(others, "Remove what the other nodes have of them",
+                             remove_service_files{name_, {recipe::links_file_of(name_)}},
+                             if_offline::deferred)});
                 made_.notes.emplace_back(
                     "The disks keep their data and metadata; wipefs --all frees one.");
             });

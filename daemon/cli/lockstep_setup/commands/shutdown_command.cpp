@@ -108,14 +108,23 @@ result<> power_off::run(const apply_here_options&) const {
 }
 
 result<> await_restart::run(driver& with) const {
-    return with.link().ask(read_node{}, {}).and_then([&](const auto& all) -> result<> {
-        for (const auto& [node, its] : all) {
-            if (its.is_marked_for_shutdown) {
-                return fail(node + " has not been off yet", {}, {}, change::code_not_yet);
+    const auto cluster = with.cluster();
+    return cluster.and_then([&](const auto&) { return with.link().ask(read_node{}, {}); })
+        .and_then([&](const auto& all) -> result<> {
+            node_list marked;
+            for (const auto& [node, its] : all) {
+                if (its.is_marked_for_shutdown) {
+                    marked.push_back(node);
+                }
             }
-        }
-        return release_resources{resources}.run(with);
-    });
+            if (!marked.empty() && 2 * (all.size() - marked.size()) <= cluster->voters.size()) {
+                (void)with.link().order(power_off{}, marked); // it may have missed the order
+                return fail(marked.front() + " has not been off yet", {}, {}, change::code_not_yet);
+            }
+            return with.link().order(mark_shutdown{false}, {}).and_then([&] {
+                return release_resources{resources}.run(with);
+            });
+        });
 }
 
 } // namespace lockstep::daemon

@@ -29,7 +29,7 @@ struct power_off {
     LOCKSTEP_FIELDS(power_off, after_s)
 };
 
-// Ends the holds once no online node has its mark any more.
+// Ends the holds once a majority has lost its mark, or all online nodes have.
 struct await_restart {
     static constexpr const char* name = "await-restart";
     std::vector<std::string> resources{};

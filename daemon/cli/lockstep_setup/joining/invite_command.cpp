@@ -38,7 +38,8 @@ public:
         made_.summary = fmt::format("{} is a node of the cluster.", node_);
         if (members->contains(node_)) {
             made_.add(is_voter() ? change::step{} : vote());
-            return made_;
+            is_member_ = true;
+            return plan_replicas().map([this] { return made_; });
         }
         return (listed_ != nullptr ? check_replacement() : plan_node_list(*members))
             .and_then([this] { return survey_.steps_for_first_version(how_.change, driver_); })
@@ -112,8 +113,9 @@ private:
             }
         }
         if (is_voter()) {
-            made_.add(change::step{in_driver(fmt::format("Remove the vote of the old {}", node_),
-                                             change_record{"remove-node", node_})});
+            made_.add({in_driver(fmt::format("Remove the vote of the old {}", node_),
+                                 change_record{"remove-node", node_}),
+                       vote().forward});
         }
         return {};
     }
@@ -178,8 +180,8 @@ private:
                         return fail(text.error().what, corosync_file_ + " on " + each);
                     }
                     corosync_text_ = each == survey_.places.node ? *text : corosync_text_;
-                    widened.files[each] = {{corosync_file_, {*text}, 0644}};
-                    earlier.files[each] = {{corosync_file_, {own}, 0644}};
+                    widened.files[each] = {{corosync_file_, {*text}, node_file::same_mode}};
+                    earlier.files[each] = {{corosync_file_, {own}, node_file::same_mode}};
                 }
                 const auto reload = in_driver("Reload corosync", reload_corosync{});
                 made_.add({{}, reload});
@@ -250,16 +252,21 @@ private:
                                                  [](const auto& each) { return uses_tls(*each); });
         auto certificates =
             plan_certificates(link_, survey_.cluster, has_tls ? node_list{node_} : node_list{});
-        const auto key = certificates.and_then(
-            [](const auto&) { return read_file_unchanged(setup::corosync_key); });
+        const std::string key_file =
+            editing::key_file_in(corosync_text_).value_or(setup::corosync_key);
+        const auto key = certificates.and_then([&key_file](const auto&) {
+            return key_file.empty() ? std::string() : read_file_unchanged(key_file);
+        });
         if (!key) {
             return tl::unexpected(key.error());
         }
         std::vector<node_file> files = certificates->files.files[node_];
         certificates->files.files.erase(node_);
         made_.add(certificates->step());
-        files.push_back({setup::corosync_key, {*key}, 0400});
-        files.push_back({corosync_file_, {corosync_text_}, 0644});
+        if (!key_file.empty()) {
+            files.push_back({key_file, {*key}, 0400});
+        }
+        files.push_back({corosync_file_, {corosync_text_}, key_file.empty() ? 0600U : 0644U});
         if (const auto mode = read_file_unchanged(drbd_mode_file)) {
             files.push_back({drbd_mode_file, {*mode}, 0644});
         }
@@ -277,11 +284,22 @@ private:
         made_.add(vote());
     }
 
+    // A replacement whose first invitation was put back may be online, but has no replicas.
+    bool is_missing_on_member(const config::resource& resource) const {
+        const auto engine = link_.ask_one(read_engine{resource.name}, node_);
+        return engine && !engine->is_up && !source_of(resource).empty() &&
+               (!disks_of(resource).contains(node_) || how_.overwrites ||
+                !link_.ask_one(read_disks{disks_of(resource)}, node_));
+    }
+
     // All replicas start before the first wait, so that they sync together.
     result<> plan_replicas() {
         std::vector<change::step> waits;
         for (const auto& each : survey_.configured.drbd.resources) {
             const bool has_disks = disks_of(*each).contains(node_);
+            if (is_member_ && !is_missing_on_member(*each)) {
+                continue;
+            }
             if (auto planned = has_disks ? plan_disks(*each) : result<>{}; !planned) {
                 return planned;
             }
@@ -342,6 +360,7 @@ private:
     const doctor::corosync_node* listed_ = nullptr; // the node that is replaced
     std::string corosync_text_;                     // for the guest
     node_list addresses_;
+    bool is_member_ = false; // its daemon is online already
     change_plan made_;
 };
 

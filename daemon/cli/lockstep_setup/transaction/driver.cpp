@@ -3,7 +3,6 @@
 #include <syslog.h>
 
 #include <algorithm>
-#include <csignal>
 #include <thread>
 #include <utility>
 
@@ -11,6 +10,7 @@
 
 #include "daemon/base/process/printable.hpp"
 #include "daemon/cli/lockstep_setup/transaction/action_table.hpp"
+#include "daemon/cli/lockstep_setup/transaction/interrupt.hpp"
 #include "daemon/cli/lockstep_setup/transaction/journal_store.hpp"
 #include "daemon/cli/setup/present_status.hpp"
 
@@ -24,25 +24,6 @@ using std::chrono::steady_clock;
 constexpr std::chrono::seconds majority_awaited_for{60};
 constexpr std::chrono::milliseconds asked_again_after{200};
 constexpr std::chrono::seconds wait_shown_after{2};
-
-volatile std::sig_atomic_t is_interrupted = 0;
-
-// The second Ctrl-C ends the process.
-class interrupt_handler {
-public:
-    interrupt_handler() {
-        struct sigaction wanted = {};
-        wanted.sa_handler = [](int) { is_interrupted = 1; };
-        wanted.sa_flags = static_cast<int>(SA_RESETHAND | SA_RESTART);
-        ::sigaction(SIGINT, &wanted, &before_);
-    }
-    interrupt_handler(const interrupt_handler&) = delete;
-    interrupt_handler& operator=(const interrupt_handler&) = delete;
-    ~interrupt_handler() { ::sigaction(SIGINT, &before_, nullptr); }
-
-private:
-    struct sigaction before_ = {};
-};
 
 tl::unexpected<error> taken_over() {
     return fail("another change or another command has taken over meanwhile", {},
@@ -134,8 +115,7 @@ void driver::warn(const std::string& text) {
 }
 
 result<> driver::check() {
-    if (is_interrupted != 0) {
-        is_interrupted = 0;
+    if (take_interrupt()) {
         is_superseded_ = journal_->now != change::phase::forward || !journal_->can_be_put_back();
         return fail("it was interrupted", {}, {}, is_superseded_ ? change::code_lost : 0);
     }
@@ -220,6 +200,11 @@ result<> driver::perform(const change::action& what, change::journal&) {
                              .map([](const auto&) {})
                        : run_in_driver(what, *this);
         });
+        // The next step may be one that cannot be put back.
+        if (done && journal_->now == change::phase::forward && journal_->can_be_put_back() &&
+            take_interrupt()) {
+            return result<>(fail("it was interrupted"));
+        }
         // A command that an action runs fails without a majority, too.
         return done || done.error().code == change::code_lost
                    ? done

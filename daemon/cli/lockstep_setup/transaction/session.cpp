@@ -9,6 +9,7 @@
 #include <fmt/ranges.h>
 
 #include "daemon/base/process/printable.hpp"
+#include "daemon/cli/lockstep_setup/transaction/interrupt.hpp"
 #include "daemon/cli/lockstep_setup/transaction/journal_store.hpp"
 
 namespace lockstep::daemon {
@@ -122,6 +123,7 @@ result<> change_session::open() {
 
 // Until the change has ended, or cannot go on.
 result<> change_session::follow(bool may_retry) {
+    const interrupt_handler handler;
     for (std::string told;; await_revision(driver_.places(), last_.at)) {
         const auto seen = look_at_change(driver_.places());
         if (!seen) {
@@ -131,6 +133,12 @@ result<> change_session::follow(bool may_retry) {
             return fail("another change has begun meanwhile", {}, "lockstep change shows it");
         }
         last_ = seen->it;
+        if (last_.is_open() && take_interrupt()) {
+            if (auto turned = turn_back("it was interrupted"); !turned) {
+                return turned;
+            }
+            continue;
+        }
         if (!seen->has_driver && !last_.is_open() && !has_due_actions(*seen)) {
             return {};
         }
@@ -151,6 +159,16 @@ result<> change_session::follow(bool may_retry) {
             }
         }
     }
+}
+
+result<> change_session::turn_back(const char* why) {
+    if (last_.now != phase::forward || !last_.can_be_put_back()) {
+        report_["outcome"] = "unfinished";
+        return tl::unexpected(unfinished(last_));
+    }
+    last_.now = phase::backward;
+    last_.failure = why;
+    return take_over(last_);
 }
 
 // Losing the change to another driver is no error, because follow() then waits for that one.
@@ -211,14 +229,13 @@ result<> change_session::put_back() {
             return fail(last_.is_open() ? "the change can only be finished now: repeat its command"
                                         : "no change is under way");
         }
-        if (last_.now == phase::forward) {
-            last_.now = phase::backward;
-            last_.failure = "the administrator has cancelled it";
-        }
-        return take_over(last_).and_then([this] { return follow(false); }).map([this] {
-            (void)outcome(); // its error is what was asked for
-            print_line(fmt::format("lockstep {} was put back.", last_.command));
-        });
+        return (last_.now == phase::forward ? turn_back("the administrator has cancelled it")
+                                            : take_over(last_))
+            .and_then([this] { return follow(false); })
+            .map([this] {
+                (void)outcome(); // its error is what was asked for
+                print_line(fmt::format("lockstep {} was put back.", last_.command));
+            });
     });
 }
 

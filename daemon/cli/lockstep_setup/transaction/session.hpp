@@ -56,6 +56,7 @@ public:
 
 private:
     result<> take_over(change::journal it);
+    result<> turn_back(const char* why);
     result<> follow(bool may_retry);
     result<> outcome();
 
