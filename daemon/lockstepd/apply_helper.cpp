@@ -45,7 +45,7 @@ installed_version find_installed_version(const daemon_settings& settings) {
 // A helper that hangs must not make the repeated requests of the other nodes pile up.
 void apply_helper::run(std::string input, const on_end& ended) {
     if (jobs_.size() < 2 || jobs_.back().first != input) {
-        jobs_.push_back({std::move(input), {}});
+        jobs_.emplace_back().first = std::move(input);
     }
     jobs_.back().second.push_back(ended);
     if (jobs_.size() == 1) {

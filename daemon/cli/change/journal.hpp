@@ -60,6 +60,7 @@ struct revision {
     std::uint64_t term = 0;
     std::uint64_t count = 0;
 
+    // NOLINTNEXTLINE(modernize-use-nullptr): clang-tidy 14 sees the 0 of the comparison
     auto operator<=>(const revision&) const = default;
 };
 

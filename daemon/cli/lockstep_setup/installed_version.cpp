@@ -36,7 +36,7 @@ result<std::string> install_version(const apply::version_store& store, std::uint
     if (!done && !edits.empty()) {
         done.error().what += "; " + replaced;
     }
-    return done.map([&replaced] { return replaced; });
+    return done.map([&replaced] { return std::string(replaced); });
 }
 
 // A later version may be installed meanwhile, whose progress must stay.

@@ -161,7 +161,8 @@ class Move(Task):
 
     def begin_again(self):
         self.old_node, self.new_node = self.new_node, self.old_node
-        self.victim().run("lockstep", "evict", "db", "--to", self.old_node)
+        if self.site.server_of("db") is not self.victim():
+            self.victim().run("lockstep", "evict", "db", "--to", self.old_node)
         self.site.until_safe("db")
         return True
 

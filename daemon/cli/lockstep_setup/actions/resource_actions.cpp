@@ -35,7 +35,7 @@ result<> promote_by_pacemaker(driver& with, const std::string& resource, const s
     if (!is_in_pacemaker(clone)) {
         return run_quietly({"drbdadm", "primary", resource});
     }
-    const result<> done =
+    result<> done =
         run_quietly(
             {"crm_resource", "--move", "--promoted", "--resource", clone, "--node", with.self()})
             .and_then([&] {

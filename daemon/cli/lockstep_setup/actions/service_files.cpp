@@ -114,8 +114,11 @@ result<> add_file(const std::string& path, node_task& into) {
     });
 }
 
+// A node that had all files before, as for an earlier replica, keeps their list.
 result<> remove_files(const std::string& resource, std::vector<std::string> paths) {
-    paths.push_back(manifest_file(resource));
+    if (!paths.empty()) {
+        paths.push_back(manifest_file(resource));
+    }
     for (const std::filesystem::path each : paths) {
         std::error_code failed;
         if (std::filesystem::remove(each, failed); failed) {

@@ -80,7 +80,7 @@ result<change_plan> plan_shutdown(const cluster_survey& survey) {
 // The command ends where the change waits for the boot.
 result<> shut_cluster_down(const change_options& how, nlohmann::json& report) {
     const auto places = ask_for_places();
-    const result<> done =
+    result<> done =
         run_change("shutdown", how, report, [](const cluster_survey& survey, change_session&) {
             return plan_shutdown(survey);
         });

@@ -122,7 +122,10 @@ private:
 
     std::string source_of(const config::resource& resource) const {
         const auto* const known = survey_.cluster.find(resource.name);
-        for (const auto& each : known != nullptr ? known->replicas : decltype(known->replicas){}) {
+        if (known == nullptr) {
+            return {};
+        }
+        for (const auto& each : known->replicas) {
             if (known->recorded ? each.current : each.is_up_to_date) {
                 return each.node;
             }

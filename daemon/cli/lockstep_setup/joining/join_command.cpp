@@ -94,23 +94,23 @@ private:
         }
         const auto accept = [&link] { return link->send({kind::accept}); };
         const bool was_joining = !state_.identity.empty() && !state_.is_done;
-        const result<> done = link->expect(kind::offer, guest_answers_within)
-                                  .and_then([](const std::string& text) {
-                                      return value_in<join_offer>(json_in(text));
-                                  })
-                                  .and_then([&](const join_offer& offer) {
-                                      state_ = {token_.identity(), offer};
-                                      return check_offer(was_joining);
-                                  })
-                                  .and_then(accept)
-                                  .and_then([&] { return answer_queries(*link); })
-                                  .and_then([&] {
-                                      return how_.is_dry_run
-                                                 ? result<>{}
-                                                 : accept()
-                                                       .and_then([&] { return take_grant(*link); })
-                                                       .and_then(accept);
-                                  });
+        result<> done = link->expect(kind::offer, guest_answers_within)
+                            .and_then([](const std::string& text) {
+                                return value_in<join_offer>(json_in(text));
+                            })
+                            .and_then([&](const join_offer& offer) {
+                                state_ = {token_.identity(), offer};
+                                return check_offer(was_joining);
+                            })
+                            .and_then(accept)
+                            .and_then([&] { return answer_queries(*link); })
+                            .and_then([&] {
+                                return how_.is_dry_run
+                                           ? result<>{}
+                                           : accept()
+                                                 .and_then([&] { return take_grant(*link); })
+                                                 .and_then(accept);
+                            });
         if (!done || how_.is_dry_run) {
             link->refuse(done ? "that was a dry run" : done.error().text());
         }

@@ -23,6 +23,7 @@ struct node_call {
     LOCKSTEP_FIELDS(node_call, action, name, arguments, nodes, term)
 };
 
+// NOLINTNEXTLINE(bugprone-exception-escape): the default constructor of json throws nothing
 struct node_reply {
     nlohmann::json answer{};
     std::string problem{};
