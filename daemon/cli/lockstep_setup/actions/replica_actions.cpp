@@ -16,14 +16,15 @@ namespace {
 constexpr std::chrono::seconds replica_awaited_for{300};
 
 std::string missing_replica(const status::cluster_status& cluster, const std::string& resource,
-                            const std::string& node) {
+                            const std::string& node, bool is_new) {
+    const bool needs_record = !is_new || online_voters(cluster).size() == cluster.voters.size();
     const auto* const known = cluster.find(resource);
     for (const auto& each : known != nullptr ? known->replicas : decltype(known->replicas){}) {
         if (each.node == node && each.resync_percent) {
             return fmt::format("the sync of {} on {} ({} %)", resource, node, *each.resync_percent);
         }
         if (each.node == node && each.connected &&
-            (known->recorded ? each.current : each.is_up_to_date)) {
+            (known->recorded && needs_record ? each.current : each.is_up_to_date)) {
             return {};
         }
     }
@@ -39,10 +40,11 @@ bool is_resyncing(const status::cluster_status& cluster, const std::string& reso
 
 // The daemons report a moment late, so the engines have the last word.
 result<> await_sync(driver& with, const std::string& resource, const node_list& nodes,
-                    std::chrono::seconds limit) {
+                    std::chrono::seconds limit, bool are_new = false) {
     const auto pending = [&](const status::cluster_status& cluster) -> result<std::string> {
         for (const std::string& each : nodes) {
-            if (std::string missing = missing_replica(cluster, resource, each); !missing.empty()) {
+            if (std::string missing = missing_replica(cluster, resource, each, are_new);
+                !missing.empty()) {
                 return missing;
             }
         }
@@ -69,7 +71,7 @@ result<> on_primary(driver& with, const std::string& resource, const char* comma
 result<> await_replicas::run(driver& with) const {
     for (;;) {
         const auto began = std::chrono::steady_clock::now();
-        result<> done = await_sync(with, resource, nodes, replica_awaited_for);
+        result<> done = await_sync(with, resource, nodes, replica_awaited_for, are_new);
         if (done || done.error().code == change::code_lost ||
             std::chrono::steady_clock::now() - began < replica_awaited_for) {
             return done;

@@ -15,9 +15,11 @@ struct await_replicas {
     std::string resource{};
     node_list nodes{};
     bool is_patient = false; // it does not fail, but is repeated later
+    // While a node is offline, a new replica may lack its vote, and so its place in the record.
+    bool are_new = false;
 
     result<> run(driver& with) const;
-    LOCKSTEP_FIELDS(await_replicas, resource, nodes, is_patient)
+    LOCKSTEP_FIELDS(await_replicas, resource, nodes, is_patient, are_new)
 };
 
 // Gives the metadata of one node more bitmap slots, for which its engine must be down. The
