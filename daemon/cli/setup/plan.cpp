@@ -13,15 +13,16 @@ namespace lockstep::setup {
 namespace {
 
 void add_units(plan& to, const answers& wanted, const survey& here) {
-    if (wanted.failover != "pacemaker" && !wanted.disk_of(here.host).empty()) {
-        to.commands.push_back({"systemctl", "enable", "drbd"});
-    }
     if (wanted.failover == "lockstepd") {
         if (here.cluster.empty() || !here.corosync_difference.empty()) {
             to.commands.push_back({"systemctl", "restart", "corosync"});
         }
         to.commands.push_back(
             {"systemctl", "enable", "--now", "corosync", "lockstepd", "lockstep-leave"});
+    }
+    // Last, because without lockstepd this unit makes a boot wait for the peer.
+    if (wanted.failover != "pacemaker" && !wanted.disk_of(here.host).empty()) {
+        to.commands.push_back({"systemctl", "enable", "drbd"});
     }
 }
 
