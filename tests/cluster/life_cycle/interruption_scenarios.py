@@ -109,7 +109,7 @@ class Apply(Task):
 
     def check(self):
         if not self.state():
-            self.site.alpha.shell("sed -i '/command early/d' /etc/lockstep.conf")
+            self.site.alpha.shell("sed -i '/command early/d' /etc/lockstep.conf; lockstep reload")
         super().check()
 
     def begin_again(self):

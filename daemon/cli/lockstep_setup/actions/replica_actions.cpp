@@ -15,6 +15,8 @@ namespace {
 // A node may reboot meanwhile, and a large disk needs a while for one per cent.
 constexpr std::chrono::seconds replica_awaited_for{300};
 
+using purpose = await_replicas::purpose;
+
 std::string missing_replica(const status::cluster_status& cluster, const std::string& resource,
                             const std::string& node, bool is_new) {
     const bool needs_record = !is_new || online_voters(cluster).size() == cluster.voters.size();
@@ -40,15 +42,25 @@ bool is_resyncing(const status::cluster_status& cluster, const std::string& reso
 
 // The daemons report a moment late, so the engines have the last word.
 result<> await_sync(driver& with, const std::string& resource, const node_list& nodes,
-                    std::chrono::seconds limit, bool are_new = false) {
+                    std::chrono::seconds limit, purpose kind = purpose::required) {
     const auto pending = [&](const status::cluster_status& cluster) -> result<std::string> {
+        node_list awaited;
         for (const std::string& each : nodes) {
-            if (std::string missing = missing_replica(cluster, resource, each, are_new);
-                !missing.empty()) {
+            if (kind == purpose::last_step && !online_voters(cluster).contains(each)) {
+                with.warn(fmt::format("{} went offline; its sync of {} ends after its return", each,
+                                      resource));
+            } else if (std::string missing =
+                           missing_replica(cluster, resource, each, kind == purpose::new_replicas);
+                       !missing.empty()) {
                 return missing;
+            } else {
+                awaited.push_back(each);
             }
         }
-        const auto engines = with.link().ask(read_engine{resource}, nodes);
+        if (awaited.empty()) {
+            return std::string();
+        }
+        const auto engines = with.link().ask(read_engine{resource}, awaited);
         return engines && std::ranges::all_of(
                               *engines, [](const auto& each) { return each.second.is_up_to_date; })
                    ? ""
@@ -71,13 +83,14 @@ result<> on_primary(driver& with, const std::string& resource, const char* comma
 result<> await_replicas::run(driver& with) const {
     for (;;) {
         const auto began = std::chrono::steady_clock::now();
-        result<> done = await_sync(with, resource, nodes, replica_awaited_for, are_new);
+        result<> done = await_sync(with, resource, nodes, replica_awaited_for, kind);
         if (done || done.error().code == change::code_lost ||
             std::chrono::steady_clock::now() - began < replica_awaited_for) {
             return done;
         }
         if (const auto cluster = with.cluster(); !cluster || !is_resyncing(*cluster, resource)) {
-            done.error().code = is_patient ? change::code_not_yet : 0;
+            done.error().code =
+                kind == purpose::patient || kind == purpose::last_step ? change::code_not_yet : 0;
             return done;
         }
     }
@@ -146,7 +159,7 @@ result<> grow_device::run(driver& with) const {
         const auto engine = with.link().ask_one(read_engine{resource}, asked);
         if (engine && !has_grown(*engine) && !std::exchange(is_ordered, true)) {
             const std::string leader = std::ranges::count(nodes, asked) != 0 ? asked : nodes.at(0);
-            return await_replicas{resource, nodes, true}
+            return await_replicas{resource, nodes, purpose::patient}
                 .run(with)
                 .and_then([&] {
                     return with.link().order(run_commands{{{"drbdadm", "resize", resource}}},

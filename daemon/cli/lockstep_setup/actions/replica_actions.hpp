@@ -12,14 +12,17 @@ namespace lockstep::daemon {
 // Until these nodes are connected and UpToDate. It fails if the resync makes no progress.
 struct await_replicas {
     static constexpr const char* name = "await-replicas";
+    enum class purpose : std::uint8_t {
+        required,
+        patient,      // it does not fail, but is repeated later
+        new_replicas, // while a node is offline, they may lack their votes and their record
+        last_step,    // as patient; but a lost node must not keep the change open for ever
+    };
     std::string resource{};
     node_list nodes{};
-    bool is_patient = false; // it does not fail, but is repeated later
-    // While a node is offline, a new replica may lack its vote, and so its place in the record.
-    bool are_new = false;
-
+    purpose kind = purpose::required;
     result<> run(driver& with) const;
-    LOCKSTEP_FIELDS(await_replicas, resource, nodes, is_patient, are_new)
+    LOCKSTEP_FIELDS(await_replicas, resource, nodes, kind)
 };
 
 // Gives the metadata of one node more bitmap slots, for which its engine must be down. The

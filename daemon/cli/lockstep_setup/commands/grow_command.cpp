@@ -140,8 +140,9 @@ private:
                        wanted_, wanted_.nodes),
              {},
              true});
-        made.add(change::step{in_driver("Wait for the sync of the new part",
-                                        await_replicas{resource_.name, wanted_.nodes, true})});
+        made.add(change::step{in_driver(
+            "Wait for the sync of the new part",
+            await_replicas{resource_.name, wanted_.nodes, await_replicas::purpose::last_step})});
         made.notes.emplace_back(
             "The service keeps running. It cannot fail over until the new part is in sync.");
         if (!wanted_.has_file_system) {

@@ -428,7 +428,7 @@ private:
                             drop_replica{name_}, if_offline::deferred)});
         made_.add(
             {in_driver(fmt::format("Wait for the sync of {}", added),
-                       await_replicas{name_, added_, false, true}),
+                       await_replicas{name_, added_, await_replicas::purpose::new_replicas}),
              in_driver("Move the service back, if it has moved", move_primary{name_, sources_})});
     }
 
