@@ -12,6 +12,7 @@
 
 #include "agent/config/local_address.hpp"
 #include "agent/drbdadm/difference.hpp"
+#include "agent/drbdadm/last_valid.hpp"
 #include "agent/drbdadm/load.hpp"
 #include "agent/drbdsetup/engines.hpp"
 #include "daemon/base/process/run_to_end.hpp"
@@ -335,6 +336,21 @@ std::map<std::string, adjustment> adjustments(const apply_here_options& how,
     return all;
 }
 
+// A version that lacks a running resource is refused. But a node that has booted with the earlier
+// files has started it again.
+void stop_removed_resources(const drbdadm::node_configuration& files) {
+    if (std::ranges::count(files.found.all(), config::severity::error,
+                           &config::diagnostic::severity) != 0) {
+        return;
+    }
+    for (const std::string& name : drbdadm::last_valid_copies::resources()) {
+        if (files.find(name) == nullptr && drbdadm::may_be_up(name) &&
+            run_drbdsetup({"role", name}).output.starts_with("Secondary")) {
+            run_drbdsetup({"down", name}); // if that fails, status names the resource
+        }
+    }
+}
+
 void clear_detach_notes(const apply_here_options& how, const drbdadm::node_configuration& files) {
     for (const auto& each : files.doc.resources) {
         std::error_code ignored; // a note that stays only makes the next version attach the disk
@@ -410,6 +426,7 @@ result<> adjust_engines(const apply_here_options& how) {
                                            name, id, done.end.text()));
         }
     }
+    stop_removed_resources(files);
     clear_detach_notes(how, files);
     return problems.empty() ? result<>{} : fail(fmt::to_string(fmt::join(problems, "; ")));
 }

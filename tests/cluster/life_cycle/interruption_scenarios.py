@@ -72,6 +72,9 @@ class Task:
     def check(self):
         self.site.check_records()
         until(lambda: len({node.shell(FILES) for node in self.members}) == 1, "all nodes have the same files")
+        for node in self.members:
+            until(lambda its=node: ("db role:" in its.try_run("drbdsetup", "status").stdout) ==
+                  (its.try_run("drbdadm", "sh-dev", "db").returncode == 0), f"db is up on {node.name} exactly if its files have it")
         if self.site.resource("db"):
             self.site.until_safe("db")
 

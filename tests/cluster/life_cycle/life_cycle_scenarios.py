@@ -114,16 +114,19 @@ def starts_of(node):
 
 
 def slow_resync(site, resource, is_slow):
-    edit = "1a disk { c-plan-ahead 0; resync-rate 250K; }" if is_slow else "/resync-rate/d"
+    slow = "c-plan-ahead 0; resync-rate 250K;"
+    edit = (f"s/disk {{ fencing/disk {{ {slow} fencing/" if resource == "r0" else f"1a disk {{ {slow} }}") if is_slow else f"s/{slow}//"
     site.alpha.shell(f"sed -i '{edit}' /etc/drbd.d/{resource}.res && lockstep apply --yes")
 
 
 def a_pair_that_is_put_back_has_a_running_tie_breaker(site):
+    slow_resync(site, "r0", True)
     command = Lines(site.alpha.command(*"lockstep replicas r0 alpha beta gamma --yes".split()))
-    command.wait(lambda line: re.match(r"\[.*as a mesh", line), 120)
+    command.wait(lambda line: line.startswith("Version "), 120)
     site.alpha.run("pkill", "-INT", "-f", "lockstep-setup replicas")
     command.wait(lambda line: "The change was put back" in line, 120)
     until(lambda: "peer-client:yes" in site.alpha.run("drbdadm", "status", "r0"), "gamma is connected without a disk")
+    slow_resync(site, "r0", False)
     site.until_safe("r0")
 
 

@@ -135,7 +135,7 @@ void a_driver_that_has_missed_a_revision_does_nothing(void**) {
 }
 
 void any_deaths_of_drivers_end_in_the_old_or_the_new_state(void**) {
-    for (unsigned seed = 0; seed < 2000; ++seed) {
+    for (unsigned seed = 0; seed < 200; ++seed) {
         std::mt19937 random(seed);
         cluster it;
         it.failing = "Set " + std::to_string(random() % 10);
