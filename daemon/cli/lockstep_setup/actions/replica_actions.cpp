@@ -44,23 +44,21 @@ bool is_resyncing(const status::cluster_status& cluster, const std::string& reso
 result<> await_sync(driver& with, const std::string& resource, const node_list& nodes,
                     std::chrono::seconds limit, purpose kind = purpose::required) {
     const auto pending = [&](const status::cluster_status& cluster) -> result<std::string> {
-        node_list awaited;
-        for (const std::string& each : nodes) {
-            if (kind == purpose::last_step && !online_voters(cluster).contains(each)) {
-                with.warn(fmt::format("{} went offline; its sync of {} ends after its return", each,
+        for (const std::string& each : kind == purpose::last_step ? nodes : node_list{}) {
+            if (!online_voters(cluster).contains(each)) {
+                with.warn(fmt::format("{} went offline; the sync of {} ends after its return", each,
                                       resource));
-            } else if (std::string missing =
-                           missing_replica(cluster, resource, each, kind == purpose::new_replicas);
-                       !missing.empty()) {
-                return missing;
-            } else {
-                awaited.push_back(each);
+                return std::string();
             }
         }
-        if (awaited.empty()) {
-            return std::string();
+        for (const std::string& each : nodes) {
+            if (std::string missing =
+                    missing_replica(cluster, resource, each, kind == purpose::new_replicas);
+                !missing.empty()) {
+                return missing;
+            }
         }
-        const auto engines = with.link().ask(read_engine{resource}, awaited);
+        const auto engines = with.link().ask(read_engine{resource}, nodes);
         return engines && std::ranges::all_of(
                               *engines, [](const auto& each) { return each.second.is_up_to_date; })
                    ? ""

@@ -40,9 +40,9 @@ disks_by_node disks_of(const config::resource& it);
 node_list nodes_in(const disks_by_node& disks);
 
 struct change_plan {
-    std::vector<change::step> steps; // none: there is nothing to change
-    std::vector<std::string> notes;  // what the administrator must know beforehand
-    std::string summary;             // of the state at the end
+    std::vector<change::step> steps{}; // none: there is nothing to change
+    std::vector<std::string> notes{};  // what the administrator must know beforehand
+    std::string summary{};             // of the state at the end
 
     void add(change::step it);
     void add(const std::vector<change::step>& more);

@@ -312,9 +312,10 @@ private:
                                           start_replica{each->name})});
             }
             if (has_disks) {
-                waits.push_back({in_driver(
-                    fmt::format("Wait for the sync of {}", each->name),
-                    await_replicas{each->name, {node_}, await_replicas::purpose::last_step})});
+                waits.push_back({in_driver(fmt::format("Wait for the sync of {}", each->name),
+                                           await_replicas{each->name,
+                                                          {node_, source_of(*each)},
+                                                          await_replicas::purpose::last_step})});
             }
         }
         made_.add(waits);
