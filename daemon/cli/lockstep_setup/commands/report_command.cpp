@@ -161,8 +161,8 @@ result<> write_report(std::string file) {
         return fail_errno(errno, "cannot be created", temporary);
     }
     const std::string directory = temporary + "/" + name;
-    const auto cluster =
-        setup::present_status().value_or(status::cluster_status{.self = drbdadm::node_name()});
+    auto cluster = setup::present_status().value_or(status::cluster_status{});
+    cluster.self = cluster.self.empty() ? drbdadm::node_name() : cluster.self;
     result<> done = add_node_part(directory, cluster.self, true);
     for (const status::cluster_status::voter& each : cluster.voters) {
         if (done && each.name != cluster.self) {
