@@ -74,8 +74,10 @@ def lockstep(programs: Programs, *words: str) -> str:
         return "" if "--to" in programs.run("lockstep", "from-cman", "--help").stdout else "no --to"
     if words[0] == "certificates":  # it would create a CA
         return "" if "NODE" in programs.run("lockstep", "certificates", "--help").stdout else "no NODE"
-    if words == ("add",):  # a text may mention it without a resource
-        return "" if "--recipe" in programs.run("lockstep", "add", "--help").stdout else "no --recipe"
+    # A text may mention these without their arguments. The last two would act on this machine.
+    if len(words) == 1 and words[0] in ("add", "invite", "join", "replicas", "grow", "retire", "shutdown", "report"):
+        usage = programs.run("lockstep", words[0], "--help").stdout
+        return "" if f"lockstep {words[0]} [" in usage else usage
     if words[0] in ("fence-peer",):  # waits for the daemon
         return ""
     done = programs.run("lockstep", *(["--wait", "1"] if words[0] != "--wait" else []), *words)
