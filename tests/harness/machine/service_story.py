@@ -36,8 +36,8 @@ exit 0
 
 
 def disks_of(recipe: str, is_pacemakers: bool) -> dict[str, int]:
-    """MiB by resource."""
-    size = 256 if recipe in ("mariadb", "postgresql") else 32
+    """MiB by resource. The journal of an ext4 below 32 MiB is too small for an online growth."""
+    size = 256 if recipe in ("mariadb", "postgresql") else 48
     return {"r1": size, "r0": 8} if is_pacemakers else {"r0": size}
 
 
