@@ -32,7 +32,8 @@ static result<> copy_once(driver& with, const std::vector<copied_tree>& trees,
                 });
         });
     }
-    return done;
+    // The total counts the blocks of directories too, which are not read.
+    return done.map([&] { bar.add(total_bytes); });
 }
 
 result<> copy_while_in_use(driver& with, const std::vector<copied_tree>& trees) {
