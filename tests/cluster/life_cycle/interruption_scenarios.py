@@ -209,6 +209,7 @@ class Shutdown(Task):
             return all(self.site.change(node).get("state") in ("finished", "put-back") and
                        node.try_run("test", "-e", "/run/lockstep-shutdown").returncode == 1 for node in self.members)
         until(self.site.despite_reboots(has_ended), "the cluster has started again", 150)
+        expect(all(node.try_run("systemctl", "is-failed", "drbd").returncode for node in self.members), "drbd.service has failed")
 
     def begin_again(self):
         return True
