@@ -138,9 +138,9 @@ replica_states states_of(const std::string& resource) {
     replica_states found;
     found.disks.push_back(status[0].value(pointer("/devices/0/disk-state"), "Diskless"));
     for (const auto& each : status[0]["connections"]) {
-        // A peer that has never answered may be marked as Outdated.
+        // Until the handshake has ended, the peer may still be marked as Outdated.
         found.disks.push_back(
-            each.value("connection-state", "") == "Connected"
+            each.value(pointer("/peer_devices/0/replication-state"), "Off") != "Off"
                 ? each.value(pointer("/peer_devices/0/peer-disk-state"), "DUnknown")
                 : "DUnknown");
         found.has_given_up |= each.value("connection-state", "") == "StandAlone";
