@@ -41,7 +41,7 @@ done
 """
 END = """
 touch /run/load.end && flock /run/load.lock umount /mnt
-[ -e /run/load.good ] || { tail -n 40 /run/load.log; exit 1; }
+[ -e /run/load.good ] || { grep -iE 'error|bad|verify|err= *[1-9]' /run/load.log; tail -n 20 /run/load.log; exit 1; }
 e2fsck -nf /dev/drbd0
 """
 # Ends when there is another one, which need not be ready.
