@@ -344,8 +344,8 @@ void stop_removed_resources(const drbdadm::node_configuration& files) {
         return;
     }
     for (const std::string& name : drbdadm::last_valid_copies::resources()) {
-        if (files.find(name) == nullptr && drbdadm::may_be_up(name) &&
-            run_drbdsetup({"role", name}).output.starts_with("Secondary")) {
+        if (const auto state = files.find(name) == nullptr ? engine_state(name) : std::nullopt;
+            state && state->role == state::role::secondary) {
             run_drbdsetup({"down", name}); // if that fails, status names the resource
         }
     }
