@@ -40,7 +40,7 @@ def an_accepted_file_keeps_its_meaning_and_gives_a_warning(it):
     write_everywhere(it, old)
     it.run_on(r0="beta")
     warnings = f"{CONF}:4: this 'exclude' replaces that of line 4", "heartbeat:Dummy has no parameter 'stat'"
-    until(lambda: warnings[0] in it.gamma.run("lockstep", "status"), "the warning")
+    until(lambda: f"on gamma: {warnings[0]}" in it.gamma.run("lockstep", "status"), "gamma's own warning")
     has(it.gamma.run("lockstep", "log"), *warnings)
     has(it.gamma.run("lockstep", "doctor"), *warnings, "0 errors")
     for comment in "# the first version\n", "# the second\n# version\n":
