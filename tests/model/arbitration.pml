@@ -25,7 +25,8 @@
 #define NODES 3            /* 2: both with disks, and a device that turns a node off */
 #endif
 #ifndef DEVICE
-#define DEVICE 0           /* 1, with two nodes: they also have corosync's quorum device */
+#define DEVICE 0           /* 1, with two nodes: they also have corosync's quorum device;
+                              2: and their fencing devices decide beside it */
 #endif
 #define DATA_NODES 2
 #ifndef FAULTS
@@ -79,6 +80,11 @@
 #define NO_GAP       15    /* the quorum device counts only without a gap since the common view */
 #define ONE_METHOD   16    /* fencing does not decide in a view that uses the quorum device */
 
+#define STORED_RIGHT 17    /* a node that has gone on alone stores that right */
+#define RIGHT_ENDS   18    /* it deletes the right with its promise of a common view */
+#define IN_TIME      19    /* fencing replaces the device's vote only within a limit */
+#define VOTE_WAITS   20    /* the vote counts only after that limit, or after a fencing */
+
 #define violated(what) printf(what); assert(false)
 
 #include "state.pml"
@@ -97,6 +103,9 @@ inline stop_daemon(node)
 	forget_view(node);
 #if DEVICE
 	note_gap(node); offers[node] = false; has_vote[node] = false; uses_device[node] = false;
+#endif
+#if DEVICE == 2
+	may_fence[node] = false; in_time[node] = false;
 #endif
 	if
 	:: node < DATA_NODES ->
@@ -169,12 +178,17 @@ end:	do
 #if NODES == 2
 	/* arbiter.cpp, fence_to_decide: for whatever resource needs it. */
 	:: d_step { up[n] && phase[n] == MINORITY && group[n] == 1 << n && steady[n] && !sure_off[n] &&
-	            ALLOWS_FENCING(n) &&
+	            (ALLOWS_FENCING(n) || DEVICE == 2) &&
 	            !HEARS(n, PEER(n)) ->
 		printf("daemon %d: has the other node turned off\n", n);
 		stop_node(PEER(n));
 		sure_off[n] = true;
+#if DEVICE == 2
+		has_vote[n] = has_vote[n] || (may_fence[n] && (in_time[n] || !KEPT(IN_TIME)));
+#endif
 		configure(n) }
+	:: d_step { is_sole[n] && up[n] && group[n] == 1 << n && phase[n] == MINORITY ->
+		violated("VIOLATED: a survivor has lost its majority\n") }
 #endif
 #if DEVICE
 	/* The device knows no record. It may vote for either node that is alone, after the other has
@@ -183,8 +197,20 @@ end:	do
 	            reaches[n] && favours != n + 1 ->
 		printf("the quorum device votes for node %d\n", n);
 		favours = n + 1; note_gap(PEER(n));
-		has_vote[n] = has_vote[n] || may_take_vote[n] || !KEPT(NO_GAP);
+		has_vote[n] = has_vote[n] || (DEVICE == 1 && (may_take_vote[n] || !KEPT(NO_GAP)));
 		configure(n) }
+#if DEVICE == 2
+	/* Time is not modelled, only this order: the wait of one node outlasts the other's limit. */
+	:: d_step { in_time[n] && !HEARS(n, PEER(n)) ->
+		printf("daemon %d: it is too late for a fencing to count\n", n);
+		in_time[n] = false }
+	:: d_step { up[n] && phase[n] == MINORITY && group[n] == 1 << n && favours == n + 1 &&
+	            may_take_vote[n] && !has_vote[n] &&
+	            (sure_off[n] || !in_time[PEER(n)] || !KEPT(VOTE_WAITS)) ->
+		printf("daemon %d: takes the vote\n", n);
+		has_vote[n] = true;
+		configure(n) }
+#endif
 	:: d_step { MAY_FAIL_AT(GROUP, n) && reaches[n] ->
 		printf("FAULT: node %d loses the quorum device\n", n);
 		faults++; reaches[n] = false; note_gap(n); renews[n] = true }
@@ -219,7 +245,9 @@ end:	do
 		printf("BY HAND: node %d is promoted\n", n);
 		faults++; primary[n] = true;
 		ask_if_needed(n) }
-	:: d_step { MAY_FAIL_AT(FORCE, n) && runs[n] && !primary[n] && disk[n] != GONE && !linked[n] ->
+	/* The engine waits for the peer's read lease also then: pair/promotion.cpp. */
+	:: d_step { MAY_FAIL_AT(FORCE, n) && runs[n] && !primary[n] && disk[n] != GONE && !linked[n] &&
+	            lease[PEER(n)] == NO_LEASE ->
 		printf("BY HAND: node %d is promoted by force\n", n);
 		faults++; primary[n] = true; forced[n] = true; disk[n] = GOOD; peer_out[n] = true }
 	/* From here on it is a primary like any other. */
@@ -265,6 +293,9 @@ init
 			promised[n] = 1; at_view[n] = 1; record[n] = RECORD(3, 0); votes[n] = true;
 #if DEVICE
 			reaches[n] = true; may_take_vote[n] = true; uses_device[n] = true;
+#endif
+#if DEVICE == 2
+			may_fence[n] = true; in_time[n] = true;
 #endif
 			n++
 		:: else -> break

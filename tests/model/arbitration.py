@@ -26,6 +26,7 @@ MODEL = os.path.join(HERE, "arbitration.pml")
 
 STALE = "a node serves without a write that was acknowledged"
 OUTRUN = "a node serves users who know old data"
+UNSEATED = "a survivor has lost its majority"
 STUCK = "the service does not return"
 # (rule, how it ends without it, the failures that it takes, steps at most; None: it is searched for each time)
 RULES = [
@@ -45,12 +46,17 @@ RULES = [
     ("ONE_ORDER", STALE, "FAULTS=3 KINDS=GROUP+LINK+BY_HAND AT=3", 60),
     ("NO_GAP", STALE, "FAULTS=2 NODES=2 DEVICE=1 KINDS=GROUP+LINK", None),
     ("ONE_METHOD", STALE, "FAULTS=2 NODES=2 DEVICE=1 KINDS=GROUP+LINK", None),
+    ("STORED_RIGHT", UNSEATED, "FAULTS=2 NODES=2 DEVICE=1 KINDS=NODE", None),
+    ("RIGHT_ENDS", STALE, "FAULTS=3 NODES=2 DEVICE=1 KINDS=GROUP+LINK", None),
+    ("IN_TIME", STALE, "FAULTS=2 NODES=2 DEVICE=2 KINDS=GROUP+LINK", None),
+    ("VOTE_WAITS", STALE, "FAULTS=2 NODES=2 DEVICE=2 KINDS=GROUP+LINK", None),
 ]
 # (what, settings, the least number of states: with less the model would not do what it is to do)
 RUNS = [
     ("three nodes, any two faults", {"FAULTS": 2}, 4_000_000),
     ("two nodes and a fencing device, any two faults", {"FAULTS": 2, "NODES": 2}, 200_000),
     ("two nodes with a quorum device, any two faults", {"FAULTS": 2, "NODES": 2, "DEVICE": 1}, 300_000),
+    ("the same if fencing decides beside it", {"FAULTS": 2, "NODES": 2, "DEVICE": 2}, 300_000),
     ("no history goes on for ever", {"FAULTS": 1, "ENDS": "yes"}, 20_000),
 ]
 

@@ -8,16 +8,18 @@
 /* --- votes (votes.cpp) --- */
 
 #define VOTE(nodes, node) (HAS(nodes, node) && (votes[node] || !KEPT(AMNESIA)))
+#define IS_SOLE(node)     (is_sole[node] && group[node] == 1 << (node) && KEPT(STORED_RIGHT))
 #if DEVICE
 #define ALLOWS_FENCING(node) (!uses_device[node] || !KEPT(ONE_METHOD))
 #define DECISIVE(node, nodes) \
-	(VOTE(nodes, 0) + VOTE(nodes, 1) == 2 || \
+	(VOTE(nodes, 0) + VOTE(nodes, 1) == 2 || (VOTE(nodes, node) && IS_SOLE(node)) || \
 	 (VOTE(nodes, node) && steady[node] && (has_vote[node] || (sure_off[node] && ALLOWS_FENCING(node)))))
 #elif NODES == 2
 #define ALLOWS_FENCING(node) true
 /* Half of them do if the other node is off for certain, and this one was not off itself. */
 #define DECISIVE(node, nodes) \
-	(VOTE(nodes, 0) + VOTE(nodes, 1) == 2 || (VOTE(nodes, node) && steady[node] && sure_off[node]))
+	(VOTE(nodes, 0) + VOTE(nodes, 1) == 2 || \
+	 (VOTE(nodes, node) && (IS_SOLE(node) || (steady[node] && sure_off[node]))))
 #else
 #define DECISIVE(node, nodes) (VOTE(nodes, 0) + VOTE(nodes, 1) + VOTE(nodes, 2) >= 2)
 #endif
@@ -97,7 +99,10 @@ inline configure(node)
 			:: members == ALL_NODES -> /* common_view_weighed */
 				favours = 0; renews[i] = false; has_vote[i] = false;
 				unbroken[i] = reaches[i]; offers[i] = reaches[0] && reaches[1];
-				may_take_vote[i] = may_take_vote[i] && offers[i];
+				may_take_vote[i] = (may_take_vote[i] || is_sole[i]) && offers[i];
+#if DEVICE == 2
+				may_fence[i] = may_fence[i] && offers[i];
+#endif
 				uses_device[i] = uses_device[i] || offers[i]
 			:: else
 			fi;
@@ -120,6 +125,9 @@ inline configure(node)
 inline promise(node)
 {
 	promised[node] = view[node]; phase[node] = PROMISED; i = 0;
+#if NODES == 2
+	is_sole[node] = group[node] == 1 << node || (is_sole[node] && !KEPT(RIGHT_ENDS));
+#endif
 	do
 	:: i < NODES ->
 		if
@@ -297,6 +305,10 @@ end:	do
 #if DEVICE
 		if
 		:: group[n] == ALL_NODES -> /* common_view_opened */
+#if DEVICE == 2
+			may_fence[n] = offers[n];
+			in_time[n] = in_time[n] || group[PEER(n)] == ALL_NODES; /* was_in_contact */
+#endif
 			may_take_vote[n] = offers[n] && unbroken[n]; uses_device[n] = offers[n]
 		:: else
 		fi;

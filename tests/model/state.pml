@@ -38,6 +38,10 @@ bool may_take_vote[NODES];
 bool has_vote[NODES];
 bool uses_device[NODES];   /* the opposite of allows_fencing */
 #endif
+#if DEVICE == 2
+bool may_fence[NODES];     /* its fencing may replace the device's vote, */
+bool in_time[NODES];       /* if it is confirmed while this holds */
+#endif
 
 #define MINORITY  0        /* or alone */
 #define PROMISING 1
@@ -50,6 +54,9 @@ byte at_view[NODES];       /* of the version that is kept; 0: there is none */
 byte at_counter[NODES];
 byte record[NODES];
 bool votes[NODES];         /* false: it has lost its state, and nobody gave it back yet */
+#if NODES == 2
+bool is_sole[NODES];       /* daemon/arbiter/sole_voter: its last promise was of a view of its own */
+#endif
 
 #define PEER(node)        (1 - (node))
 #define MEMBER(node)      HAS(IN_SYNC(record[node]), node)
