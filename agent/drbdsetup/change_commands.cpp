@@ -134,6 +134,8 @@ result<control::request> request_of(const invocation& asked) {
     made.size_sectors = sectors(asked, "size", 0);
     made.start_sector = sectors(asked, "start", control::where_it_stopped);
     made.stop_sector = sectors(asked, "stop", control::whole_device);
+    made.limit_ms =
+        static_cast<std::uint32_t>(std::strtoul(asked.value("limit", "0").c_str(), nullptr, 10));
     made.local_address = asked.local_address;
     made.peer_address = asked.peer_address;
     result<> filled;

@@ -91,6 +91,8 @@ constexpr std::array minor_options{
     boolean("diskless", {}, true),
     added(number("discard-granularity", 0, options::discard_granularity_bytes_max, 4096, '1',
                  "bytes"))};
+constexpr std::array check_options{
+    added(number("limit", 0, control::max_limit_ms, 0, '1', "milliseconds"))};
 constexpr std::array connect_options{boolean("tentative", "dry-run"), boolean("discard-my-data"),
                                      address("alternate-address", one_pair),
                                      address("alternate-peer-address", one_pair)};
@@ -274,6 +276,7 @@ constexpr std::array<command_row, 38> table = {{
 constexpr std::array<command_row, 4> our_table = {{
     row_maker("proc", on_all, "Prints what /proc/drbd would.").ours(),
     row_maker("check-peer", on_resource, "Finds out now whether the peer answers.")
+        .options(check_options)
         .asks(command::check_peer)
         .or_several()
         .ours(),

@@ -100,18 +100,22 @@ void peer_handle::disconnect(bool force, on_outcome done) {
     all.settle();
 }
 
-void peer_handle::check_peer(on_outcome done) {
+void peer_handle::check_peer(on_outcome done, std::uint32_t limit_ms) {
     // Nodes that are lost together are found out together.
     for (peer* each : peer_.all.peers) {
         if (each != &peer_) {
             each->keepalive.probe();
         }
     }
-    peer_.keepalive.ping([done = std::move(done)](bool answered) {
-        constexpr int code = static_cast<int>(verdict::need_connection);
-        done(answered ? outcome{}
-                      : refused(code, "The peer does not answer", "there is no connection now"));
-    });
+    peer_.keepalive.ping(
+        [done = std::move(done)](bool answered) {
+            constexpr int code = static_cast<int>(verdict::need_connection);
+            done(answered
+                     ? outcome{}
+                     : refused(code, "The peer does not answer", "there is no connection now"));
+        },
+        limit_ms == 0 || peer_.net.protocol == options::protocol::a ? never
+                                                                    : milliseconds(limit_ms));
 }
 
 void peer_handle::outdate_peer() {

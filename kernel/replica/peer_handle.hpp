@@ -42,7 +42,9 @@ public:
     void disconnect(bool force, on_outcome done);
     // Asks it for a sign of life now: without one within ping-timeout the link is lost, and with it
     // this fails.
-    void check_peer(on_outcome done);
+    // `limit_ms` shortens ping-timeout, unless it is 0 or the peer is asynchronous and may be far
+    // away.
+    void check_peer(on_outcome done, std::uint32_t limit_ms = 0);
     // The peer's disk counts as Outdated, as if fence-peer had just said so: whoever calls this
     // knows it. Nothing while there is a connection, which knows better.
     void outdate_peer();

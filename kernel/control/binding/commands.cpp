@@ -185,7 +185,7 @@ void resource_target::commands::dispatch(const request& what, on_reply done) {
     case command::restart_engine:
         return around_.restart([done](const error& why) { done(to_reply(why)); });
     case command::check_peer:
-        return resource_.peer(peer_of(what)).check_peer(answering(done));
+        return resource_.peer(peer_of(what)).check_peer(answering(done), what.limit_ms);
     case command::outdate_peer:
         resource_.peer(peer_of(what)).outdate_peer();
         return answering(done)({});

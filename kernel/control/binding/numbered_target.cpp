@@ -134,11 +134,12 @@ std::deque<request> connect_steps(request made, std::uint32_t node_id, const num
     return all;
 }
 
-std::deque<request> checks_of_connected_peers(const snapshot& now) {
+std::deque<request> checks_of_connected_peers(const snapshot& now, std::uint32_t limit_ms) {
     std::deque<request> all;
     for (const connection_snapshot& each : now.connections) {
         if (each.wire_version != 0) {
             all.push_back(step(command::check_peer, each.peer->node_id));
+            all.back().limit_ms = limit_ms;
         }
     }
     return all;
@@ -300,7 +301,7 @@ result<numbered_target::plan> numbered_target::plan_for(const request& what) {
     }
     if (!what.peer_node_id && peers_.size() > 1) {
         if (what.what == command::check_peer) {
-            return plan{checks_of_connected_peers(look()), {}};
+            return plan{checks_of_connected_peers(look(), what.limit_ms), {}};
         }
         return invalid("the resource has several peers",
                        "Name it, and the node-id of the peer, as for DRBD 9.");

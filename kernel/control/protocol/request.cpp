@@ -36,6 +36,7 @@ enum field : std::uint32_t {
     mode_field = 1U << 16,
     name_field = 1U << 17,
     discard_field = 1U << 18,
+    limit_field = 1U << 19,
 };
 
 struct command_row {
@@ -71,7 +72,7 @@ constexpr std::array<command_row, 39> rows = {{
     {command::outdate, "outdate", minor_field},
     {command::verify, "verify", peer_field | minor_field | verify_fields},
     {command::new_current_uuid, "new-current-uuid", minor_field | clear_bitmap_field | force_field},
-    {command::check_peer, "check-peer", none},
+    {command::check_peer, "check-peer", limit_field},
     {command::outdate_peer, "outdate-peer", none},
     {command::restart_engine, "restart-engine", none},
     {command::scrub, "scrub", minor_field | verify_fields},
@@ -144,6 +145,9 @@ void take_fields(json_fields& fields, std::uint32_t which, request& into) {
     if ((which & discard_field) != 0) {
         into.discard_granularity_bytes = take_discard_granularity(fields);
     }
+    if ((which & limit_field) != 0) {
+        into.limit_ms = static_cast<std::uint32_t>(fields.number("limit-ms", 0, max_limit_ms));
+    }
     if ((which & disk_fields) != 0) {
         take_disk(fields, into);
     }
@@ -194,6 +198,9 @@ void put_fields(json& into, std::uint32_t which, const request& value) {
     }
     if ((which & volume_field) != 0) {
         into["volume"] = value.volume;
+    }
+    if ((which & limit_field) != 0 && value.limit_ms != 0) {
+        into["limit-ms"] = value.limit_ms;
     }
     if ((which & discard_field) != 0 && value.discard_granularity_bytes) {
         into["discard-granularity"] = *value.discard_granularity_bytes;

@@ -80,6 +80,7 @@ constexpr std::size_t max_settings = 128;
 constexpr std::uint32_t max_minor = (1U << 20) - 1;
 constexpr std::uint32_t max_volume = 65534;
 constexpr std::uint32_t max_node_id = 31;
+constexpr std::uint32_t max_limit_ms = 30'000;
 constexpr std::uint64_t whole_device = ~std::uint64_t{0};
 // verify: behind what an interrupted one has compared.
 constexpr std::uint64_t where_it_stopped = ~std::uint64_t{0};
@@ -117,6 +118,7 @@ struct request {
     std::uint64_t stop_sector = whole_device;      // verify; the first sector not to be verified
 
     std::optional<std::uint32_t> discard_granularity_bytes; // new_minor
+    std::uint32_t limit_ms = 0;                             // check_peer; 0: ping-timeout
 
     std::optional<std::uint32_t> node_id;      // set_node_id, attach
     std::optional<std::uint32_t> peer_node_id; // attach; the other commands of DRBD 9

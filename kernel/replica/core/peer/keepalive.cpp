@@ -54,21 +54,21 @@ void keepalive::end_idle() {
     }
 }
 
-void keepalive::send_ping() {
+void keepalive::send_ping(instant limit) {
     ++sent_;
     ping_sent_ = context_.now();
     peer_.link.send_empty(channel::meta, 0, wire::command::ping);
-    ping_timer_.arm(context_.now() + deciseconds(peer_.net.ping_timeout_ds));
+    ping_timer_.arm(context_.now() + std::min(limit, deciseconds(peer_.net.ping_timeout_ds)));
 }
 
-void keepalive::ping(std::function<void(bool)> done) {
+void keepalive::ping(std::function<void(bool)> done, instant limit) {
     if (!peer_.link.up || !peer_.is_connected()) {
         done(false);
         return;
     }
     // The connection can break while it is sent.
     waiting_.push_back({sent_ + 1, std::move(done)});
-    send_ping();
+    send_ping(limit);
 }
 
 void keepalive::probe() {

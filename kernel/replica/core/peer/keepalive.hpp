@@ -33,7 +33,8 @@ public:
     }
     // PING now; `done` when this very one was answered: the peer has then received what was sent
     // before on meta, and we have what it had sent there. False if the connection broke.
-    void ping(std::function<void(bool)> done);
+    // `limit` shortens ping-timeout.
+    void ping(std::function<void(bool)> done, instant limit = never);
     // PING, unless one is under way: each would give a dead peer more time.
     void probe();
     // PING without a time limit, for the read lease, which hears of the answer. Returns its number;
@@ -47,7 +48,7 @@ private:
     void check_stalled();
     void end_idle();
     instant check_interval() const;
-    void send_ping();
+    void send_ping(instant limit = never);
     instant last_received() const;
 
     peer& peer_;
