@@ -49,3 +49,7 @@ add_test(NAME machine_replacement
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/replacement_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images)
 set_tests_properties(machine_replacement PROPERTIES LABELS more_machines TIMEOUT 3000 COST 300 RESOURCE_LOCK machines)
+add_test(NAME machine_sbd
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/sbd_scenarios.py ${CMAKE_BINARY_DIR}
+                 ${LOCKSTEP_KEPT}/machine-images)
+set_tests_properties(machine_sbd PROPERTIES LABELS more_machines TIMEOUT 3000 COST 300 RESOURCE_LOCK machines)

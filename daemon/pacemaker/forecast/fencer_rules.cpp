@@ -85,8 +85,9 @@ names missing_devices(const topology& levels, const names& usable) {
 } // namespace
 
 std::string why_unfenceable(const cib::configuration& all, const scheduler_report& now,
-                            const std::string& target, const names& offered) {
-    names usable = has_watchdog(all) ? names{"watchdog"} : names{};
+                            const std::string& target, const names& offered,
+                            bool are_both_halves_quorate) {
+    names usable = has_watchdog(all) && !are_both_halves_quorate ? names{"watchdog"} : names{};
     for (const scheduler_report::instance& each : now.instances) {
         if (each.is_fencing_device && each.is_working && !each.is_disabled &&
             offered.contains(each.id)) {
@@ -99,6 +100,10 @@ std::string why_unfenceable(const cib::configuration& all, const scheduler_repor
                                "can use: {}",
                                target, fmt::join(missing, ", "));
         }
+    }
+    if (usable.empty() && has_watchdog(all)) {
+        return "a watchdog resets only a node without quorum, and with two_node both have it: add "
+               "a quorum device";
     }
     return usable.empty()
                ? fmt::format("no fencing device runs for {} that another node can use", target)

@@ -14,9 +14,10 @@
 namespace lockstep::forecast {
 
 // `offered` are the devices that the fencers of the other nodes have for the target. Empty: the
-// target could be fenced.
+// target could be fenced. `are_both_halves_quorate`: corosync has two_node.
 std::string why_unfenceable(const cib::configuration& all, const scheduler_report& now,
-                            const std::string& target, const std::set<std::string>& offered);
+                            const std::string& target, const std::set<std::string>& offered,
+                            bool are_both_halves_quorate);
 
 // It changes if the fencers may have to offer other devices.
 std::uint32_t fencing_digest(const cib::configuration& all);

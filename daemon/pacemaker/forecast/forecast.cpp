@@ -159,9 +159,9 @@ void describe_fencing(const evidence& seen, status::pacemaker_forecast& into) {
     }
     for (const std::string& node : seen.now.online) {
         const auto offered = seen.devices.find(node);
-        std::string why =
-            why_unfenceable(seen.configuration, seen.now, node,
-                            offered != seen.devices.end() ? offered->second : names{});
+        std::string why = why_unfenceable(seen.configuration, seen.now, node,
+                                          offered != seen.devices.end() ? offered->second : names{},
+                                          seen.are_both_halves_quorate);
         if (why.empty()) {
             into.fenceable.insert(node);
         } else {

@@ -20,6 +20,7 @@ struct evidence {
     scheduler_report now;
     std::map<std::string, scheduler_report> without; // each online node
     std::set<std::string> needed_for_quorum;
+    bool are_both_halves_quorate = false; // by corosync's two_node
     // A simulation assumes that fencing succeeds, so the fencers of the other nodes are asked for
     // their devices.
     std::map<std::string, std::set<std::string>> devices; // by target

@@ -5,6 +5,7 @@
 // Standard input has these lines:
 //   resource NAME HOST...   a replicated resource, and the nodes that have a disk of it
 //   quorum NODE             corosync would lose its quorum with that node
+//   two-node                corosync calls either node quorate
 //   devices NODE DEVICE...  the fencers of the other nodes have these devices for that node
 //   unknown NODE            not all of them have said, so the local fencer is asked too
 // Standard output is a JSON object with the forecast of each resource, and the primitives of its
@@ -38,6 +39,7 @@ constexpr std::chrono::seconds tool_limit{20};
 struct question {
     std::map<std::string, names> hosts; // by resource
     names needed_for_quorum;
+    bool is_two_node = false;
     std::map<std::string, names> devices; // by target
     names unknown_devices;
 };
@@ -51,6 +53,8 @@ question read_question(std::istream& input) {
         words >> kind >> name;
         if (kind == "quorum") {
             asked.needed_for_quorum.insert(name);
+        } else if (kind == "two-node") {
+            asked.is_two_node = true;
         } else if (kind == "devices") {
             asked.devices[name] = {std::istream_iterator<std::string>(words), {}};
         } else if (kind == "unknown") {
@@ -148,6 +152,7 @@ result<> answer(const question& asked, const std::string& directory) {
     }
     forecast::evidence seen;
     seen.needed_for_quorum = asked.needed_for_quorum;
+    seen.are_both_halves_quorate = asked.is_two_node;
     seen.devices = asked.devices;
     return gather(seen, directory).map([&] {
         for (const std::string& node : asked.unknown_devices) {

@@ -88,6 +88,13 @@ def a_recovery_that_cannot_complete_is_named(case):
     assert "would not" in found["obstacle"] and "log is unmanaged" in found["obstacle"], found
 
 
+def a_watchdog_fences_only_beside_a_third_vote(case):
+    for name, value in (("stonith-enabled", "true"), ("have-watchdog", "true"), ("stonith-watchdog-timeout", "10")):
+        case.cluster.run("crm_attribute", f"--name={name}", f"--update={value}")
+    assert not case.forecast()["unfenceable"]
+    assert "add a quorum device" in case.forecast("two-node\n")["obstacle"]
+
+
 def a_node_is_fenceable_by_the_rules_of_the_fencer(case):
     def unfenceable(offered, *levels):
         case.cluster.text = with_devices
