@@ -176,6 +176,7 @@ cluster_status cluster_of(const json& from) {
     }
     status.watchdog = from.value(json::json_pointer("/watchdog/explanation"), "");
     status.quorum_device = from.value(json::json_pointer("/quorum-device/problem"), "");
+    status.counts_quorum_device = from.value(json::json_pointer("/quorum-device/counts"), false);
     node_names names;
     if (const char* const key = from.contains("nodes") ? "nodes" : "last-nodes";
         from.contains(key)) {

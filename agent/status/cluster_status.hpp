@@ -117,6 +117,7 @@ struct cluster_status {
     std::string watchdog{};             // a sentence about it; empty: none is armed
     bool leaves = false;                // this node has been told to leave its peers
     std::string quorum_device{};        // why the vote of the configured one does not count
+    bool counts_quorum_device = false;
 
     const resource* find(std::string_view name) const;
 };

@@ -156,6 +156,11 @@ void arbiter::corosync_counted(bool is_quorate, bool is_alone) {
     take_up();
 }
 
+void arbiter::claim_fencing(bool is_claimed) {
+    book_.claim_fencing(is_claimed);
+    take_up();
+}
+
 void arbiter::retry() {
     book_.retry();
     take_up();
@@ -243,7 +248,8 @@ void arbiter::tell_fenced(node_id node, bool done) {
 // --- time ---
 
 void arbiter::set_timers() {
-    wakes_ = deadlines_.empty() ? never : *deadlines_.begin();
+    wakes_ =
+        std::min(deadlines_.empty() ? never : *deadlines_.begin(), book_.device().waits_until());
     ports_.set_timer(wakes_);
 }
 
@@ -267,6 +273,7 @@ void arbiter::look_at_clock() {
 
 void arbiter::timer() {
     look_at_clock();
+    book_.timer();
     for (auto& [name, each] : seats_) {
         if (each->wakes <= ports_.now()) {
             each->resource->timer();

@@ -55,6 +55,7 @@ public:
     void retry();
     void device_connected(std::uint64_t connection);
     void corosync_counted(bool is_quorate, bool is_alone);
+    void claim_fencing(bool is_claimed);
     void timer();
     void fenced(node_id node, bool done);
     // Of a resource that is not served: nothing.
@@ -95,6 +96,7 @@ private:
     void judged(std::string_view resource, bool accepted) override;
     void problem(const std::string& what) override { ports_.problem(what); }
     std::string name_of(node_id node) const override { return ports_.name_of(node); }
+    instant now() const override { return ports_.now(); }
 
     role_arbiter* find(const std::string& name);
     pair_arbiter* find_pair(const std::string& name);

@@ -438,6 +438,9 @@ void message_fields(Codec& with, Value& value, [[maybe_unused]] std::uint8_t for
         if (format >= codec_format_of_quorum_device) {
             with.flag(value.offers_device);
         }
+        if (format >= codec_format_of_two_nodes) {
+            with.flag(value.claims_fencing);
+        }
     } else if constexpr (std::is_same_v<kind, promised> || std::is_same_v<kind, votes_again>) {
         with.number(value.view);
     } else if constexpr (std::is_same_v<kind, acknowledged>) {

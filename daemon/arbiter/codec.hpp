@@ -31,6 +31,9 @@ constexpr std::uint8_t codec_format_of_quorum_device = 4;
 constexpr std::uint8_t codec_format_of_relations = 4;
 // It adds the kinds of trouble and the pauses to reports, and create_resource::resets_wishes.
 constexpr std::uint8_t codec_format_of_reasons = 5;
+// It also adds hello::claims_fencing and the sole voter, and its daemons derive their times from
+// corosync's token.
+constexpr std::uint8_t codec_format_of_two_nodes = 5;
 // A new format of messages that leaves the stored state as it is must raise the bound here.
 constexpr std::uint8_t state_format(std::uint8_t of_group = codec_format) {
     return of_group <= codec_format_of_reasons ? 1 : of_group;

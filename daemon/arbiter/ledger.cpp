@@ -62,6 +62,7 @@ void ledger::leave_view(phase next) {
     best_ = {};
     who_.voters.clear();
     who_.steady.clear();
+    who_.sole.reset();
     promised_.clear();
     told_promise_ = false;
     told_vote_ = false;
@@ -89,7 +90,8 @@ void ledger::receive(node_id from, const present& what) {
     formats_[from] = what.newest;
     leave_view(phase::gathering);
     if (nonces_.size() == members_.size() && nonces_.at(self_) == nonce_) {
-        ports_.broadcast(hello{nonces_, state_, who_.excused, steady_, device_.is_offered()});
+        ports_.broadcast(hello{nonces_, state_, who_.excused, steady_, device_.is_offered(),
+                               device_.claims_fencing()});
     }
 }
 
@@ -123,7 +125,7 @@ void ledger::weigh() {
         who_.excused.erase(each);
     }
     if (members_.size() > 1) {
-        device_.common_view_weighed(all_offer_device());
+        device_.common_view_weighed(device_terms(), is_sole_voter());
     }
     count_device();
     next_view_ = newest + 1;
@@ -150,6 +152,7 @@ void ledger::judge() {
     view_ = next_view_;
     phase_ = phase::promising;
     state_.promised = view_;
+    renew_sole_voter();
     save();
 }
 
@@ -181,7 +184,32 @@ bool ledger::can_form(std::uint64_t incarnation) {
             }
         }
     }
+    who_.sole = lone_half(best_.cluster, who_.voters);
+    if (who_.sole && (format() < codec_format_of_two_nodes ||
+                      !may_decide_alone(told_.at(*who_.sole).state, *who_.sole))) {
+        who_.sole.reset();
+    }
     return decided_by(members_);
+}
+
+// The holder stores the right together with its promise. The other members get it with the view.
+void ledger::renew_sole_voter() {
+    who_.sole = format() >= codec_format_of_two_nodes ? lone_half(best_.cluster, who_.voters)
+                                                      : std::nullopt;
+    if (who_.sole) {
+        best_.resources[sole_voter_record] = right_to_decide_alone(*who_.sole, view_);
+    }
+    if (who_.sole == self_) {
+        state_.resources[sole_voter_record] = best_.resources[sole_voter_record];
+    }
+}
+
+// The other node has got its vote back or was removed, so a new view must end the right.
+void ledger::end_sole_view() {
+    if (who_.sole == self_ && cluster_.committed && state_.cluster.before.empty() &&
+        !lone_half(state_.cluster, who_.voters) && !is_restarting()) {
+        start_over();
+    }
 }
 
 bool ledger::decided_by(const node_set& nodes) const {
@@ -200,9 +228,9 @@ void ledger::receive(node_id from, const promised& what) {
 
 void ledger::open_view() {
     phase_ = phase::open;
-    steady_ = true;
-    if (members_.size() > 1) {
-        device_.common_view_opened(all_offer_device(), nonces_.at(self_) == nonce_);
+    steady_ = who_.sole.value_or(self_) == self_; // no other node can win beside a sole voter
+    if (members_.size() > 1 && !who_.sole) {
+        device_.common_view_opened(device_terms(), nonces_.at(self_) == nonce_);
         count_device();
     }
     state_.cluster = best_.cluster;
@@ -217,9 +245,24 @@ void ledger::open_view() {
 
 // --- the quorum device ---
 
-bool ledger::all_offer_device() const {
-    return told_.size() == 2 &&
-           std::ranges::all_of(told_, [](const auto& each) { return each.second.offers_device; });
+quorum_device::terms ledger::device_terms() const {
+    quorum_device::terms made{told_.size() == 2};
+    for (const auto& [node, told] : told_) {
+        made.both_offer &= told.offers_device;
+        (node == self_ ? made.has_claimed_fencing : made.other_claims_fencing) |=
+            told.claims_fencing;
+    }
+    return made;
+}
+
+void ledger::claim_fencing(bool is_claimed) {
+    follow_device(device_.claim_fencing(is_claimed));
+}
+
+void ledger::was_in_contact(instant when) {
+    if (open() && members_.size() == 2) {
+        device_.was_in_contact(when);
+    }
 }
 
 void ledger::device_connected(std::uint64_t connection) {
@@ -242,7 +285,9 @@ void ledger::follow_device(bool needs_common_view) {
 
 void ledger::count_device() {
     if (members_.size() == 1) {
-        device_.take_vote();
+        device_.take_vote(ports_.now());
+    } else {
+        device_.is_not_alone();
     }
     who_.has_device_vote = device_.has_vote();
     who_.allows_fencing = device_.allows_fencing();
@@ -342,6 +387,7 @@ void ledger::receive(node_id from, const acknowledged& what) {
         check(each.resource, record, known);
     }
     regain_vote();
+    end_sole_view();
 }
 
 void ledger::check_all() {
@@ -399,6 +445,7 @@ void ledger::receive(node_id from, const votes_again& what) {
     if (what.view == view_ && open()) {
         who_.voters.insert(from);
         check_all();
+        end_sole_view();
     }
 }
 
@@ -407,6 +454,10 @@ void ledger::receive(node_id /*from*/, const excuse& what) {
         return; // said in an earlier configuration
     }
     who_.excused.insert(what.node);
+    if (members_.size() == 1 && state_.cluster.nodes.contains(what.node)) {
+        device_.other_is_off(ports_.now());
+        count_device();
+    }
     if (phase_ == phase::minority) {
         judge();
     } else if (open()) {
@@ -562,6 +613,7 @@ node_set ledger::off_to_decide() const {
     }
     electorate without = who_;
     without.excused.insert(absent.begin(), absent.end());
+    without.has_device_vote = device_.would_win_by_fencing(ports_.now());
     return decisive(best_.cluster, members_, without) ? absent : node_set{};
 }
 

@@ -17,6 +17,7 @@
 #include "daemon/arbiter/message.hpp"
 #include "daemon/arbiter/quorum_device.hpp"
 #include "daemon/arbiter/record.hpp"
+#include "daemon/arbiter/sole_voter.hpp"
 #include "daemon/arbiter/votes.hpp"
 
 namespace lockstep::arbiter {
@@ -39,6 +40,7 @@ public:
     // Something that should not be; for the log and the status.
     virtual void problem(const std::string& what) = 0;
     virtual std::string name_of(node_id node) const { return "node " + std::to_string(node); }
+    virtual instant now() const { return 0; }
 };
 
 class ledger {
@@ -61,6 +63,11 @@ public:
     // See quorum_device.hpp. Corosync's count is passed on after the connection that it came by.
     void device_connected(std::uint64_t connection);
     void corosync_counted(bool is_quorate, bool is_alone);
+    void claim_fencing(bool is_claimed);
+    // A message of another member was ordered after one that this node sent at that time.
+    void was_in_contact(instant when);
+    // At device().waits_until().
+    void timer() { follow_device(false); }
 
     // --- what is wanted ---
 
@@ -90,6 +97,8 @@ public:
     // before the member had the record. Nothing can have been decided since.
     bool is_stuck_adding(node_id node) const;
     const quorum_device& device() const { return device_; }
+    // See sole_voter.hpp.
+    bool is_sole_voter() const { return may_decide_alone(state_, self_); }
 
     // Proposals are judged: a majority has promised this view.
     bool open() const { return phase_ == phase::open; }
@@ -157,7 +166,9 @@ private:
     void finish_change_of_voters();
     void check(std::string_view name, const record_head& record, progress& known);
     void regain_vote();
-    bool all_offer_device() const;
+    void renew_sole_voter();
+    void end_sole_view();
+    quorum_device::terms device_terms() const;
     void follow_device(bool needs_common_view);
     void count_device();
     bool decided_by(const node_set& nodes) const;

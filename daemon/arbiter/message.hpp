@@ -27,8 +27,10 @@ struct hello {
     node_map<std::uint64_t> nonces;
     ledger_state state;
     node_set excused;
-    bool steady = false;        // was in a view since it was started
-    bool offers_device = false; // see quorum_device.hpp
+    bool steady = false; // was in a view since it was started
+    // See quorum_device.hpp.
+    bool offers_device = false;
+    bool claims_fencing = false;
 };
 
 // The sender has it on disk that it takes nothing of a lower view.

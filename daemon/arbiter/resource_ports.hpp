@@ -7,13 +7,11 @@
 #include <vector>
 
 #include "daemon/arbiter/change.hpp"
+#include "daemon/arbiter/instant.hpp"
 #include "daemon/arbiter/message.hpp"
 #include "daemon/arbiter/record.hpp"
 
 namespace lockstep::arbiter {
-
-using instant = std::uint64_t; // nanoseconds of a clock that runs on while this daemon lives
-constexpr instant never = ~instant{0};
 
 // The daemon did not run for a time, and hears only now what has happened. That something has not
 // come within a limit is known by then, and not because the limit has passed meanwhile.
@@ -42,6 +40,7 @@ struct mesh_facts {
     bool was_superseded = false; // for that reason
     instant unsettled = 0;       // when a link was lost last, or the disks here became UpToDate
     std::uint32_t primary = 0;
+    instant shortest_lease = 0; // of the reads of any peer; 0: one of them has none, or is unknown
 
     friend bool operator==(const mesh_facts&, const mesh_facts&) = default;
 };

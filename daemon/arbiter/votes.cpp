@@ -30,7 +30,9 @@ bool decisive(const vote_list& list, const node_set& for_it, const electorate& w
         sum.steady * 2 >= sum.all && sum.steady * 2 > sum.all - sum.off;
     const bool half_and_device =
         who.has_device_vote && list.size() == 2 && sum.steady * 2 == sum.all;
-    return most || half_and_most_of_the_rest || half_and_device;
+    const bool half_and_sole = who.sole && for_it.contains(*who.sole) && list.size() == 2 &&
+                               list.contains(*who.sole) && sum.given * 2 == sum.all;
+    return most || half_and_most_of_the_rest || half_and_device || half_and_sole;
 }
 
 } // namespace

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -16,6 +17,7 @@ struct cluster_node {
     std::string name;    // empty: corosync.conf gives none
     std::string address; // ring0_addr
     std::uint32_t votes = 1;
+    std::map<unsigned, std::string> links{}; // ringN_addr, by N
 
     friend bool operator==(const cluster_node&, const cluster_node&) = default;
 };

@@ -17,11 +17,13 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
 #include <utility>
 #include <variant>
 #include <vector>
 
 #include "daemon/config/document.hpp"
+#include "daemon/config/failover_times.hpp"
 #include "kernel/base/error.hpp"
 
 namespace lockstep::services {
@@ -70,8 +72,14 @@ struct service_address {
     std::string interface;   // empty: see interface_of()
     bool is_leased = false;  // see address_guard.hpp
     bool is_of_node = false; // corosync uses it, so the step must not run
+    std::chrono::milliseconds lease = corosync::address_lease_max;
 
-    bool operator==(const service_address&) const = default;
+    // Another lease is no reason to restart a service.
+    bool operator==(const service_address& other) const {
+        return std::tie(resource, address, prefix, interface, is_leased, is_of_node) ==
+               std::tie(other.resource, other.address, other.prefix, other.interface,
+                        other.is_leased, other.is_of_node);
+    }
 };
 
 constexpr std::chrono::seconds address_lifetime{3};
@@ -79,6 +87,9 @@ constexpr std::chrono::milliseconds address_renewed_within{250};
 // After the engine last proved that it may serve. The kernel may remove an address a second late.
 constexpr std::chrono::milliseconds address_expires_within =
     address_renewed_within + address_lifetime + std::chrono::seconds(1);
+// From the end of its lease on.
+constexpr std::chrono::milliseconds address_filtered_for =
+    address_expires_within + std::chrono::seconds(2);
 
 // A program that reached its limit is killed, and has this long to end.
 constexpr std::chrono::seconds killed_within{2};

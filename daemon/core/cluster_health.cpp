@@ -128,7 +128,11 @@ void cluster_health::pass_on_probes() {
             its.obstacle, maintenance_.contains(name), found_.unreachable, {}, its.disk_hangs};
         for (const auto& [id, health] : reports_) {
             if (health.leased_addresses.contains(name)) {
-                facts.leased_addresses.insert(id);
+                const auto filtered = health.address_leases_ms.find(name);
+                facts.leased_addresses[id] =
+                    filtered != health.address_leases_ms.end() && node_.times().address_lease
+                        ? std::optional(filtered->second * supervision::millisecond)
+                        : std::nullopt;
             }
         }
         resource->probed(facts);

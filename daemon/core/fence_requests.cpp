@@ -6,14 +6,15 @@
 
 namespace lockstep::daemon {
 
-// Where each half of a cluster wants to fence the other, the one that serves nobody waits.
-constexpr std::chrono::seconds second_in_a_race{2};
 constexpr arbiter::instant fencing_repeated_after = 15 * supervision::second;
 
 void fence_requests::fence(node_id node) {
     under_way_.try_emplace(node);
-    const bool is_race = !node_.arbiter.book().open() && !resources_.is_serving();
-    node_.out.add(effects::fence{node, is_race ? second_in_a_race : std::chrono::seconds(0)});
+    const arbiter::ledger& book = node_.arbiter.book();
+    const bool yields =
+        !book.open() && !resources_.is_serving() && book.device().waits_until() == arbiter::never;
+    node_.out.add(
+        effects::fence{node, yields ? node_.times().fencing_delay : std::chrono::seconds(0)});
 }
 
 void fence_requests::fence_for(client_number who, node_id node) {

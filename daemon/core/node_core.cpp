@@ -44,6 +44,7 @@ void node_core::take(const events::timer_expired& /*what*/) {
     timer_ = arbiter::never;
     if (take_if_due(arbiter_due_, now())) {
         node_.arbiter.timer();
+        resources_.majority_may_differ();
     }
     if (take_if_due(store_again_at_, now())) {
         node_.arbiter.retry();
@@ -65,6 +66,9 @@ void node_core::pass_on_changes() {
     // A report in the oldest format would lack the rules of the placement.
     if (const auto news = book().knows_format() ? resources_.news() : std::nullopt) {
         broadcast(*news);
+    }
+    if (const bool claims = resources_.would_fence(); claims != book().device().claims_fencing()) {
+        node_.arbiter.claim_fencing(claims);
     }
     health_.tell_new_group();
     notes_.keep_doubts();
@@ -88,6 +92,8 @@ void node_core::take(const events::configured& what) {
 
 void node_core::take(const events::cluster_configured& what) {
     node_.cluster = what.cluster;
+    node_.old_daemons.erase_if(
+        [this](node_id each) { return node_.cluster.find(each) == nullptr; });
 }
 
 // --- the cluster ---
@@ -101,6 +107,9 @@ void node_core::take(const events::members_changed& what) {
 }
 
 void node_core::take(const events::message_received& what) {
+    if (what.from != node_.self && last_heartbeat_ != 0) {
+        node_.arbiter.book().was_in_contact(last_heartbeat_);
+    }
     std::visit([&](const auto& each) { received(what.from, each); }, what.what);
 }
 
@@ -110,6 +119,12 @@ void node_core::received(node_id from, const arbiter::message& what) {
         return;
     }
     node_.arbiter.delivered(from, what);
+    if (const auto* const first = std::get_if<arbiter::present>(&what)) {
+        node_.old_daemons.erase(from);
+        if (first->newest < arbiter::codec_format_of_two_nodes) {
+            node_.old_daemons.insert(from);
+        }
+    }
     resources_.majority_may_differ();
     if (requests_.has_waiting() || std::holds_alternative<arbiter::present>(what)) {
         node_.out.changed();
@@ -122,6 +137,8 @@ void node_core::received(node_id from, const supervision::message& what) {
         for (const std::string& each : health->maintenance) {
             follow_maintenance(each);
         }
+    } else if (const auto* const beat = std::get_if<supervision::heartbeat>(&what)) {
+        last_heartbeat_ = from == node_.self ? beat->sent : last_heartbeat_;
     } else if (const auto* const done = std::get_if<supervision::failover>(&what);
                done != nullptr && from != node_.self) {
         notes_.note_failover(*done);
@@ -218,7 +235,7 @@ void node_core::store(const arbiter::ledger_state& state) {
 
 void node_core::committed(const std::string& resource) {
     if (const auto* const record = book().committed_resource(resource);
-        record != nullptr && resource != arbiter::configuration_record) {
+        record != nullptr && !resource.starts_with('/')) {
         std::string in_sync;
         for (const node_id each : record->in_sync) {
             in_sync += " " + name_of(each);

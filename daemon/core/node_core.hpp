@@ -104,6 +104,7 @@ private:
     std::deque<std::function<void()>> after_arbiter_;
     node_set last_in_corosync_; // it outlasts a restart of corosync
     std::int64_t unix_ms_ = 0;
+    arbiter::instant last_heartbeat_ = 0; // when the last delivered one of this node was sent
     arbiter::instant arbiter_due_ = arbiter::never;
     arbiter::instant store_again_at_ = arbiter::never;
     arbiter::instant pass_on_at_ = arbiter::never;

@@ -169,7 +169,7 @@ std::string quorum_device_problem(const node_core& core) {
     const arbiter::quorum_device& device = core.book().device();
     std::string problem = corosync::why_device_is_ignored(cluster);
     if (problem.empty() && !cluster.quorum.device.empty() && !device.may_take_vote() &&
-        !device.has_vote()) {
+        !device.has_vote() && !core.book().is_sole_voter()) {
         problem = "The quorum device " + cluster.quorum.device_host +
                   " counts only if both nodes are connected to it, and run lockstepd 0.3.0 or "
                   "later: see corosync-qdevice-tool -s on each";

@@ -124,6 +124,11 @@ std::optional<resource_terms> node_configuration::terms_of(const configured_reso
     terms.protects = protects;
     terms.is_distant = home && configured.site != home;
     terms.two_primaries = configured.two_primaries;
+    // Each renewal waits for an answer of all peers, also of the distant ones.
+    if (std::ranges::none_of(terms.arbitration.mesh, &arbiter::mesh_host::is_distant)) {
+        terms.address_lease =
+            corosync::times_for(env_.cluster.token).address_lease.value_or(terms.address_lease);
+    }
     lease_addresses(terms.policy.services, terms);
     for (services::service_step& each : terms.policy.services) {
         if (each.address) {

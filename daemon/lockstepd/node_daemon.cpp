@@ -45,6 +45,7 @@ engines::command_settings node_daemon::command_settings() {
     made.drbdadm = settings_.drbdadm;
     made.drbdsetup = settings_.drbdsetup;
     made.minor_of = [this](const std::string& name) { return engines_.stream().minor_of(name); };
+    made.ping_limit = [this] { return core_.node().times().ping_limit; };
     // Its successor may be Primary by the time that the command runs, and must stay connected.
     made.primary_peer_of = [this](const std::string& name) {
         const auto& all = core_.resources().all();
@@ -158,7 +159,8 @@ bool node_daemon::follow_corosync() {
     group_.follow_settings();
     probes_.follow_node_list();
     // A reload cancels fencing that is under way, so it is done only if necessary.
-    if (!std::ranges::equal(before.nodes, env_.cluster.nodes,
+    if (before.token != env_.cluster.token ||
+        !std::ranges::equal(before.nodes, env_.cluster.nodes,
                             [](const auto& one, const auto& other) {
                                 return one.id == other.id && one.name == other.name;
                             })) {

@@ -95,7 +95,7 @@ void node_probes::tick() {
     replication_network_.tick(now);
     tick_.set(std::chrono::nanoseconds(tick_interval));
     if (++ticks_ % 2 == 0) {
-        use_.group.responsive().beat();
+        use_.group.responsive().beat(now);
     }
     probe_absent_nodes();
     if (ticks_ % ticks_per_round == 1 || services_.is_waiting()) {
@@ -232,6 +232,7 @@ void node_probes::examine_node() {
              in_corosync().empty() ? "corosync does not run" : "corosync does not deliver messages",
              "Run systemctl restart corosync there"});
     }
+    std::ranges::copy(links_.poll(env_.cluster, in_corosync()), std::back_inserter(node_faults_));
     if (!env_.cluster.quorum.device.empty() && !reaches_device_ &&
         ticks_ * tick_interval > 5 * supervision::second) {
         node_faults_.push_back(
@@ -284,7 +285,7 @@ std::string node_probes::question_for_pacemaker() const {
             lines += "unknown " + env_.cluster.name_of(each) + "\n";
         }
     }
-    return lines;
+    return lines.empty() || !env_.cluster.quorum.two_node ? lines : lines + "two-node\n";
 }
 
 // The fencer looks for Pacemaker's devices only seldom by itself, because that may cost a login to
@@ -359,6 +360,7 @@ void node_probes::feed_watchdog() {
 node_health node_probes::own_health() const {
     node_health own;
     own.faults = node_faults_;
+    address_leases_.add_to(own, resources_);
     // A resource without a record may be replicated to a host outside the cluster on purpose.
     for (const supervision::fault& each : use_.configuration.unknown_hosts()) {
         const auto& records = node().arbiter.book().state().resources;

@@ -14,8 +14,10 @@
 #include "daemon/lockstepd/configuration_watch.hpp"
 #include "daemon/lockstepd/edit_watch.hpp"
 #include "daemon/lockstepd/group_link.hpp"
+#include "daemon/lockstepd/health/address_leases.hpp"
 #include "daemon/lockstepd/health/crash_loop.hpp"
 #include "daemon/lockstepd/health/directory_probe.hpp"
+#include "daemon/lockstepd/health/link_probe.hpp"
 #include "daemon/lockstepd/health/network_probe.hpp"
 #include "daemon/lockstepd/health/network_watch.hpp"
 #include "daemon/lockstepd/health/resource_watches.hpp"
@@ -94,6 +96,8 @@ private:
                                       pacemaker_};
     std::map<node_id, other_node> others_;
     probes::directory_probe directory_;
+    probes::address_leases address_leases_;
+    probes::link_probe links_{env_.loop};
     probes::crash_loop crash_loop_;
     probes::watchdog watchdog_;
     configuration_watch configuration_{env_.loop, env_.settings.config_file};

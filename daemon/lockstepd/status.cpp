@@ -269,7 +269,8 @@ std::string status_text(const status_sources& from) {
     if (const auto& quorum = from.core.node().cluster.quorum; !quorum.device.empty()) {
         text["quorum-device"] =
             object{{"host", quorum.device_host},
-                   {"counts", book.device().may_take_vote() || book.device().has_vote()},
+                   {"counts", book.device().may_take_vote() || book.device().has_vote() ||
+                                  book.is_sole_voter()},
                    {"problem", from.cluster.quorum_device}};
     }
     text["fencing"] = fencing_of(from.fencing);

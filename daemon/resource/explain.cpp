@@ -109,9 +109,10 @@ std::string votes(const known_of_resource& known) {
         all, names(known, offline),
         known.quorum_device.empty()
             ? ""
-            : fmt::format("; the quorum device {} counts only for one of two nodes that has stayed "
-                          "quorate and connected to it since both were online",
-                          known.quorum_device));
+            : fmt::format(
+                  "; the quorum device {} counts only for one of two nodes that has stayed "
+                  "quorate and connected to it since both were online, or has gone on alone before",
+                  known.quorum_device));
 }
 
 std::string record(const known_of_resource& known) {

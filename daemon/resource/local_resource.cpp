@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "daemon/base/process/printable.hpp"
-#include "daemon/resource/address_wait.hpp"
 #include "daemon/resource/explain.hpp"
 #include "daemon/resource/unreachable_primary.hpp"
 #include "kernel/base/check.hpp"

@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 
+#include "daemon/resource/address_wait.hpp"
 #include "daemon/resource/engine_driver.hpp"
 #include "daemon/resource/failure_pause.hpp"
 #include "daemon/resource/node_situation.hpp"
@@ -24,7 +25,7 @@ struct probed_facts {
     std::string obstacle; // why the resource should not run here; empty: it may
     bool maintenance = false;
     node_set unreachable; // on the cluster network, for longer than a short disturbance
-    node_set leased_addresses;
+    address_leases leased_addresses;
     bool disk_hangs = false; // also after it was detached for that
 
     bool operator==(const probed_facts&) const = default;

@@ -92,8 +92,15 @@ void local_resources::received(node_id from, const arbiter::report& what) {
     node_.out.changed();
 }
 
+// A node that only waits to use the quorum device's vote is not replaced unless it is fenced.
+static bool counts_on_majority(const arbiter::ledger& book) {
+    return book.open() || book.device().waits_until() != arbiter::never;
+}
+
 void local_resources::majority_may_differ() {
-    if (node_.arbiter.book().open() != had_majority_) {
+    const arbiter::ledger& book = node_.arbiter.book();
+    if (book.open() != had_majority_ ||
+        counts_on_majority(book) == node_.majority_lost.has_value()) {
         look();
     }
 }
@@ -125,7 +132,7 @@ void local_resources::timer() {
 
 void local_resources::look() {
     had_majority_ = node_.arbiter.book().open();
-    if (had_majority_) {
+    if (counts_on_majority(node_.arbiter.book())) {
         node_.majority_lost.reset();
     } else if (!node_.majority_lost) {
         node_.majority_lost = node_.out.now();
@@ -200,6 +207,15 @@ std::string local_resources::reasons_to_stay() const {
 
 bool local_resources::is_serving() const {
     return std::ranges::any_of(all_, [](const auto& each) { return each.second->is_serving(); });
+}
+
+// Pacemaker runs nothing without corosync's quorum, whoever was fenced.
+bool local_resources::would_fence() const {
+    return !node_.cluster.quorum.device.empty() && node_.leaving != departure::leaves &&
+           std::ranges::any_of(all_, [](const auto& each) {
+               return each.second->is_automatic() &&
+                      each.second->terms().arbitration.fencing_device;
+           });
 }
 
 std::optional<arbiter::report> local_resources::news() {

@@ -58,6 +58,8 @@ public:
     bool has_left() const; // likewise
     // Why resources stay here, once all others have moved (and left their peers, if they are to).
     std::string reasons_to_stay() const;
+    // Whether this node would fence the other if that and the quorum device failed together.
+    bool would_fence() const;
     bool is_serving() const;
     // For the other daemons: what they do not know yet; of a new group all. None: nothing.
     std::optional<arbiter::report> news();

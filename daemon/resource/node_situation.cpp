@@ -31,6 +31,7 @@ void lease_addresses(std::vector<services::service_step>& steps, const resource_
     for (services::service_step& each : steps) {
         if (each.address) {
             each.address->is_leased = terms.protects && !terms.two_primaries;
+            each.address->lease = terms.address_lease;
         }
     }
 }

@@ -35,6 +35,7 @@ struct resource_terms {
     bool has_disk = true;
     std::map<unsigned, std::string> disks{}; // their paths, by volume
     bool is_distant = false;                 // this node gets the writes asynchronously
+    std::chrono::milliseconds address_lease = corosync::address_lease_max;
 
     bool is_automatic() const { return policy.by == promotion::self && protects && !two_primaries; }
     arbiter::placement_rules rules() const;
@@ -68,7 +69,12 @@ struct node_situation {
     local_relations relations{plan};
     std::uint64_t loaded_configuration = 0; // the id of a version of `lockstep apply`
     service_doubts doubts{};
+    node_set old_daemons{}; // of release 0.3.0 or earlier, when they were last online
 
+    corosync::failover_times times() const {
+        return old_daemons.empty() ? corosync::times_for(cluster.token)
+                                   : corosync::failover_times{};
+    }
     std::uint64_t new_identity() { return random() | 1U; } // never 0, which stands for none
     void send(const apply::message& what);
     // False: a member is too old for such messages, and nothing was sent.

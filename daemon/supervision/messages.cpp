@@ -52,8 +52,13 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(notice, id, event, resource, summary, text, t
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(notices, all)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(notices_handled, ids, are_done)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(fencing_means, pacemaker_devices, has_own_method)
-static void to_json(json& /*to*/, const heartbeat& /*from*/) {}
-static void from_json(const json& /*from*/, heartbeat& /*to*/) {}
+static void to_json(json& to, const heartbeat& from) {
+    to = {{"sent", from.sent}};
+}
+
+static void from_json(const json& from, heartbeat& to) {
+    to.sent = from.is_object() ? from.value("sent", to.sent) : 0;
+}
 
 static void to_json(json& to, const fault& from) {
     to = {{"part", from.part},     {"resource", from.resource}, {"text", from.text},
@@ -141,6 +146,7 @@ static void to_json(json& to, const node_health& from) {
     put_unless_empty("distant_copies", from.distant_copies);
     put_unless_empty("doubts", from.doubts);
     put_unless_empty("fencing", from.fencing);
+    put_unless_empty("address_leases_ms", from.address_leases_ms);
 }
 
 static void from_json(const json& from, node_health& to) {
@@ -164,6 +170,7 @@ static void from_json(const json& from, node_health& to) {
     to.distant_copies = from.value("distant_copies", to.distant_copies);
     to.doubts = from.value("doubts", to.doubts);
     to.fencing = from.value("fencing", to.fencing);
+    to.address_leases_ms = from.value("address_leases_ms", to.address_leases_ms);
 }
 
 namespace {

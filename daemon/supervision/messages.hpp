@@ -53,7 +53,9 @@ struct node_fault {
     fault what;
 };
 
-struct heartbeat {};
+struct heartbeat {
+    instant sent = 0; // by the clock of its sender, who alone reads it
+};
 
 // That member does not answer.
 struct exclusion {
@@ -95,6 +97,8 @@ struct node_health {
     std::map<std::string, std::vector<status::distant_copy>> distant_copies{};
     std::set<std::string> doubts{};                 // resources; see daemon::service_doubt
     std::map<std::string, fencing_means> fencing{}; // for each other node
+    // By resource: a filter silences its addresses so long after the engine's last proof.
+    std::map<std::string, std::uint32_t> address_leases_ms{};
 
     bool operator==(const node_health&) const = default;
 };

@@ -73,9 +73,9 @@ void responsive_group::received(node_id from, const message& what) {
 }
 
 // At most one heartbeat is under way, because a full queue to a hung corosync would block us.
-void responsive_group::beat() {
+void responsive_group::beat(instant now) {
     if (!joined_.empty() && !has_old_member() && beats_undelivered_++ == 0) {
-        calls_.broadcast(heartbeat{});
+        calls_.broadcast(heartbeat{now});
     }
 }
 

@@ -34,7 +34,7 @@ public:
     void announced(node_id from, std::uint8_t newest_format);
     void received(node_id from, const message& what);
     // Once per heartbeat_interval.
-    void beat();
+    void beat(instant now = 0);
     void set_corosync_limit(instant limit) { corosync_limit_ = limit; }
 
     node_set members() const;

@@ -21,7 +21,8 @@ namespace {
 // corosync's map of keys, open.
 class open_map {
 public:
-    open_map() : outcome_(cmap_initialize(&handle_)) {}
+    explicit open_map(cmap_map_t which = CMAP_MAP_ICMAP)
+        : outcome_(cmap_initialize_map(&handle_, which)) {}
     ~open_map() {
         if (outcome_ == CS_OK) {
             cmap_finalize(handle_);
@@ -104,6 +105,7 @@ private:
     std::string failure_;
 };
 
+constexpr unsigned knet_links_max = 8;
 constexpr const char* file = "/etc/corosync/corosync.conf";
 
 cluster_node read_node(open_map& map, std::uint32_t place) {
@@ -113,6 +115,11 @@ cluster_node read_node(open_map& map, std::uint32_t place) {
     out.name = map.text(key + "name").value_or("");
     out.address = map.text(key + "ring0_addr").value_or("");
     out.votes = map.number(key + "quorum_votes").value_or(1);
+    for (unsigned number = 0; number < knet_links_max; ++number) {
+        if (auto address = map.text(fmt::format("{}ring{}_addr", key, number))) {
+            out.links[number] = *std::move(address);
+        }
+    }
     return out;
 }
 
@@ -185,6 +192,16 @@ static result<cluster_settings> read_once(open_map& map) {
         return tl::unexpected(good.error());
     }
     return out;
+}
+
+std::vector<link> lost_links(std::vector<link> all) {
+    open_map statistics(CMAP_MAP_STATS);
+    std::erase_if(all, [&statistics](const link& each) {
+        const std::string key = fmt::format("stats.knet.node{}.link{}.", each.node, each.number);
+        return statistics.outcome() != CS_OK || statistics.flag(key + "connected") ||
+               !statistics.flag(key + "enabled");
+    });
+    return all;
 }
 
 result<cluster_settings> read_cluster_settings() {

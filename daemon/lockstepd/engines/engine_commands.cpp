@@ -56,14 +56,19 @@ std::vector<std::string> words_for(command what) {
     return {};
 }
 
-std::vector<std::string> words_of(const std::string& program, command what,
+std::vector<std::string> words_of(const command_settings& settings, command what,
                                   const std::vector<std::string>& objects) {
     std::vector<std::string> all = words_for(what);
-    all.insert(all.begin(), program);
+    all.insert(all.begin(), what == command::connect ? settings.drbdadm : settings.drbdsetup);
     all.insert(all.end(), objects.begin(), objects.end());
     // Only ours knows that. With any other one the engine asks its fence-peer.
     if (what == command::promote_alone) {
         all.emplace_back("--peer-outdated");
+    }
+    if (const auto limit = what == command::check_peer && settings.ping_limit
+                               ? settings.ping_limit()
+                               : std::nullopt) {
+        all.push_back(fmt::format("--limit={}", limit->count()));
     }
     return all;
 }
@@ -160,12 +165,12 @@ std::optional<std::string> engine_commands::queue::object() const {
 std::vector<std::string> engine_commands::queue::words() {
     if (isolated_) {
         without_drbdadm_ = false;
-        return words_of(settings_.drbdsetup, what_, {resource_, std::to_string(*isolated_)});
+        return words_of(settings_, what_, {resource_, std::to_string(*isolated_)});
     }
     const auto direct = tries_ == 0 || is_for_drbdsetup(what_) ? object() : std::nullopt;
     without_drbdadm_ = direct.has_value() && !is_for_drbdsetup(what_);
     if (direct) {
-        return words_of(settings_.drbdsetup, what_, {*direct});
+        return words_of(settings_, what_, {*direct});
     }
     std::vector<std::string> all = words_for(what_);
     all.insert(all.begin(), settings_.drbdadm);
@@ -284,10 +289,7 @@ void engine_commands::run_together(command what, std::vector<member> members) {
     run->child = std::make_unique<daemon::child_process>(
         loop_,
         daemon::program{
-            words_of(is_connect ? settings_.drbdadm : settings_.drbdsetup, what, objects),
-            {},
-            {},
-            together_limit * (is_connect ? 6 : 1)},
+            words_of(settings_, what, objects), {}, {}, together_limit * (is_connect ? 6 : 1)},
         std::move(calls));
 }
 

@@ -35,6 +35,8 @@ struct command_settings {
     std::function<std::optional<std::uint32_t>(const std::string&)> minor_of = nullptr;
     // The node-id of the peer that is Primary.
     std::function<std::optional<std::uint32_t>(const std::string&)> primary_peer_of = nullptr;
+    // For check_peer: see failover_times.hpp.
+    std::function<std::optional<std::chrono::milliseconds>()> ping_limit = nullptr;
 };
 
 class engine_commands {

@@ -75,6 +75,12 @@ arbiter::mesh_facts mesh_of(const snapshot& resource) {
         now.some_stand_alone |= stands_alone(each);
         now.was_superseded |= is_superseded(each);
     }
+    if (!resource.connections.empty()) {
+        now.shortest_lease =
+            instant{1'000'000} * std::ranges::min_element(resource.connections, {},
+                                                          &connection_snapshot::peer_read_lease_ms)
+                                     ->peer_read_lease_ms;
+    }
     return now;
 }
 

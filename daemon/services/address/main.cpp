@@ -1,124 +1,172 @@
-// lockstep-address LOCK_FILE RESOURCE ADDRESS PREFIX INTERFACE: see
+// lockstep-address LOCK_FILE RESOURCE ADDRESS PREFIX INTERFACE [LEASE_MS]: see
 // daemon/services/steps/address_guard.hpp.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <algorithm>
+#include <atomic>
 #include <cstdio>
+#include <mutex>
 #include <thread>
 #include <utility>
 
-#include "agent/drbdsetup/engine_client.hpp"
-#include "daemon/config/service_settings.hpp"
+#include "daemon/base/loop/timer.hpp"
+#include "daemon/config/failover_times.hpp"
 #include "daemon/services/address/kernel_address.hpp"
+#include "daemon/services/address/primary_proof.hpp"
+#include "daemon/services/steps/address_filter.hpp"
 #include "daemon/services/steps/address_network.hpp"
+#include "daemon/services/steps/guard_record.hpp"
 #include "kernel/base/process_protection.hpp"
 
 namespace {
 
 using namespace lockstep;
 using namespace std::chrono_literals;
-using std::chrono::steady_clock;
+using std::chrono::nanoseconds;
 
-constexpr std::int64_t engine_answers_within_ms = 1000;
-
-bool may_serve(const control::snapshot& state, bool peers_answered) {
-    if (state.role != state::role::primary || state.fails_io) {
-        return false;
-    }
-    if (state.is_mesh) {
-        return peers_answered &&
-               std::ranges::all_of(state.volumes, &control::volume_snapshot::has_quorum);
-    }
-    // Alone, the Primary of a pair stays suspended until a majority has excluded its peer.
-    return peers_answered ||
-           (!state.suspended_fencing && std::ranges::all_of(state.volumes, [](const auto& each) {
-               return each.state.disk == state::disk::up_to_date;
-           }));
+nanoseconds now() {
+    return nanoseconds(daemon::boot_time());
 }
 
-// True proves that no other node had been promoted when the call began.
-bool is_still_primary(const std::string& resource) {
-    const std::int64_t deadline = drbdsetup::now_ms() + engine_answers_within_ms;
-    const auto engine = drbdsetup::engine_client::begin({}, resource, deadline);
-    if (!engine || !(*engine)->greeted(deadline)) {
-        return false;
-    }
-    control::request ping;
-    ping.what = control::command::check_peer;
-    const auto pinged = (*engine)->ask(ping, deadline);
-    const auto status = pinged ? (*engine)->ask({}, deadline) : pinged;
-    return status && status->state && may_serve(*status->state, pinged->ok);
-}
+// One thread renews the lease. The other changes the kernel's network settings, and may have to
+// wait for their lock longer than a lease lasts.
+class guard {
+public:
+    guard(services::service_address wanted, std::chrono::milliseconds lease, int lock_file)
+        : wanted_(std::move(wanted)), lease_(lease), lock_file_(lock_file) {}
 
-bool note_round(int lock_file) {
-    const auto now = steady_clock::now();
-    const std::chrono::nanoseconds time = now.time_since_epoch();
-    const std::array<timespec, 2> times = {{{0, UTIME_OMIT}, {time / 1s, (time % 1s).count()}}};
-    // Unlike the content, the modification time needs no free space.
-    return ::pwrite(lock_file, &now, sizeof now, 0) == sizeof now ||
-           ::futimens(lock_file, times.data()) == 0;
-}
-
-int guard(const std::string& resource, daemon::kernel_address& address,
-          const services::address_network& network, int lock_file) {
-    bool was_reachable = false;
-    while (note_round(lock_file)) {
-        const auto asked = steady_clock::now();
-        const bool is_confirmed = is_still_primary(resource);
-        const auto left = std::chrono::floor<std::chrono::seconds>(
-            asked + services::address_renewed_within + services::address_lifetime -
-            steady_clock::now());
-        if (is_confirmed && left > 0s && !address.set_lifetime(left)) {
-            break; // the daemon starts this program again, which then reports the error
+    result<> start() {
+        if (filter_) {
+            filter_->set_deadline(daemon::boot_time()); // silent until there is a proof
         }
+        const bool is_confirmed = renew_lease();
+        attach_filter();
+        return is_confirmed || address_.is_present()
+                   ? address_.set_lifetime(services::address_lifetime)
+                   : result<>();
+    }
+
+    bool note_round() {
+        const std::lock_guard exclusive(of_record_);
+        record_.last_round = std::chrono::steady_clock::now();
+        record_.writer = ::getpid();
+        record_.lease_ms = static_cast<std::uint32_t>(lease_.count());
+        const nanoseconds time = record_.last_round.time_since_epoch();
+        const std::array<timespec, 2> times = {{{0, UTIME_OMIT}, {time / 1s, (time % 1s).count()}}};
+        // Unlike the content, the modification time needs no free space.
+        return ::pwrite(lock_file_, &record_, sizeof record_, 0) == sizeof record_ ||
+               ::futimens(lock_file_, times.data()) == 0;
+    }
+
+    // After an error the daemon starts this program again, which then reports it.
+    [[noreturn]] void run() {
+        std::thread([this] {
+            while (renew_lifetime()) {
+                std::this_thread::sleep_for(is_reachable_ ? 750ms : 100ms);
+            }
+            ::_exit(1);
+        }).detach();
+        while (note_round()) {
+            const nanoseconds began = now();
+            const nanoseconds pause =
+                std::min<nanoseconds>(lease_ / (renew_lease() ? 5 : 20), 750ms);
+            std::this_thread::sleep_for(began + pause - now());
+        }
+        ::_exit(1);
+    }
+
+private:
+    bool renew_lease() {
+        const nanoseconds asked = now();
+        if (!daemon::is_still_primary(wanted_.resource)) {
+            return false;
+        }
+        if (filter_) {
+            const nanoseconds usable = nanoseconds(lease_) / 8 * 7; // clocks may run apart
+            filter_->set_deadline(static_cast<std::uint64_t>((asked + usable).count()));
+        }
+        proven_at_ = asked;
+        return true;
+    }
+
+    void attach_filter() {
+        const result<> done = filter_.and_then(
+            [this](services::address_filter& it) { return it.attach(network_.find_interface()); });
+        const std::lock_guard exclusive(of_record_);
+        record_.filter_problem = {};
+        if (!done) {
+            done.error().text().copy(record_.filter_problem.data(),
+                                     record_.filter_problem.size() - 1);
+        }
+    }
+
+    bool renew_lifetime() {
+        const nanoseconds age = now() - proven_at_.load();
+        const auto left = std::chrono::floor<std::chrono::seconds>(
+            services::address_renewed_within + services::address_lifetime - age);
+        const bool is_confirmed = age < lease_ && left > 0s;
         if (is_confirmed) {
-            (void)network.prepare(); // the daemon's monitor does the same, and logs an error
+            attach_filter();
+            if (!address_.set_lifetime(left)) {
+                return false;
+            }
+            (void)network_.prepare(); // the daemon's monitor does the same, and logs an error
         }
         // The clients have missed an announcement that was made without a link.
-        const bool is_reachable =
-            is_confirmed && left > 0s && services::has_carrier(network.find_interface());
-        if (!std::exchange(was_reachable, is_reachable) && is_reachable) {
-            network.announce();
+        const bool is_reachable = is_confirmed && services::has_carrier(network_.find_interface());
+        if (!std::exchange(is_reachable_, is_reachable) && is_reachable) {
+            network_.announce();
         }
-        std::this_thread::sleep_until(asked + (is_confirmed ? 750ms : 250ms));
+        return true;
     }
-    return 1;
-}
+
+    const services::service_address wanted_;
+    const std::chrono::milliseconds lease_;
+    const int lock_file_;
+    const services::address_network network_{wanted_};
+    daemon::kernel_address address_{wanted_.address, wanted_.prefix, wanted_.interface};
+    result<services::address_filter> filter_ = services::address_filter::load(
+        settings::ip_address::from_text(wanted_.address).value_or(settings::ip_address{}));
+    std::atomic<nanoseconds> proven_at_{-nanoseconds(1h)};
+    bool is_reachable_ = false;
+    std::mutex of_record_;
+    services::guard_record record_;
+};
 
 // The parent returns only when the child holds the lock, by which the daemon finds it.
 result<int> start(const std::vector<std::string>& words) {
-    const auto prefix = static_cast<unsigned>(std::stoul(words[3]));
-    daemon::kernel_address address(words[2], prefix, words[4]);
-    const services::address_network network({words[1], words[2], prefix, words[4]});
     const owned_fd lock(::open(words[0].c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));
     std::array<int, 2> ready{};
-    if (!lock.valid() || !note_round(lock.get()) || ::pipe(ready.data()) != 0) {
-        return fail_errno(errno, "cannot write the lock file", words[0]);
+    if (!lock.valid() || ::pipe(ready.data()) != 0) {
+        return fail_errno(errno, "cannot open the lock file", words[0]);
     }
-    if (address.is_present() || is_still_primary(words[1])) {
-        if (const auto limited = address.set_lifetime(services::address_lifetime); !limited) {
-            return tl::unexpected(limited.error());
-        }
+    // A lockstepd of release 0.3.0 gives no lease, and runs until the upgrade restarts it.
+    guard it({words[1], words[2], static_cast<unsigned>(std::stoul(words[3])), words[4]},
+             words.size() > 5 ? std::chrono::milliseconds(std::stoul(words[5]))
+                              : corosync::address_lease_max,
+             lock.get());
+    if (const result<> started = it.start(); !started) {
+        return tl::unexpected(started.error());
     }
     char mark = 0;
     if (::fork() != 0) {
         ::close(ready[1]);
         return ::read(ready[0], &mark, 1) == 1 ? 0 : 1;
     }
-    if (::lockf(lock.get(), F_LOCK, 0) != 0 || ::setsid() < 0 || ::write(ready[1], &mark, 1) != 1) {
-        return fail_errno(errno, "cannot lock", words[0]);
+    if (!it.note_round() || ::lockf(lock.get(), F_LOCK, 0) != 0 || ::setsid() < 0 ||
+        ::write(ready[1], &mark, 1) != 1) {
+        return fail_errno(errno, "cannot write and lock", words[0]);
     }
     protect_process();
-    return guard(words[1], address, network, lock.get());
+    it.run();
 }
 
 } // namespace
 
 int main(int argc, char** argv) try {
-    const result<int> ended =
-        argc == 6 ? start({argv + 1, argv + argc}) : fail("only lockstepd starts this program");
+    const result<int> ended = argc == 6 || argc == 7 ? start({argv + 1, argv + argc})
+                                                     : fail("only lockstepd starts this program");
     if (!ended) {
         std::fprintf(stderr, "lockstep-address: %s\n", ended.error().text().c_str());
     }

@@ -9,17 +9,45 @@
 
 #include "daemon/services/steps/address_claims.hpp"
 #include "daemon/services/steps/address_network.hpp"
+#include "daemon/services/steps/guard_record.hpp"
 #include "daemon/services/steps/step_program.hpp"
 #include "kernel/control/protocol/runtime_directory.hpp"
 
 namespace lockstep::services {
 
-constexpr std::chrono::milliseconds guard_check_interval{500};
-constexpr std::chrono::seconds guard_stalled_after{4};
+constexpr std::chrono::milliseconds guard_check_interval{250};
+constexpr std::chrono::seconds guard_stalled_after{2};
 constexpr std::chrono::seconds guard_starts_within{10};
 
 bool has_lease(const service_address& address) {
     return address.is_leased && control::runtime_directory().is_started(address.resource);
+}
+
+static pid_t holder_of(int lock_file) {
+    struct flock holder = {};
+    holder.l_type = F_WRLCK;
+    return ::fcntl(lock_file, F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK ? holder.l_pid : 0;
+}
+
+result<std::chrono::milliseconds> enforced_lease(const service_address& address,
+                                                 const result<>& if_stopped) {
+    const owned_fd file(::open(claim_file(address.address).c_str(), O_RDONLY | O_CLOEXEC));
+    if (!file.valid() && errno != ENOENT) {
+        return fail_errno(errno, "cannot read the state of lockstep-address");
+    }
+    const pid_t holder = holder_of(file.get());
+    if (holder == 0) {
+        return if_stopped.map([&address] { return address.lease; });
+    }
+    guard_record its;
+    if (::pread(file.get(), &its, sizeof its, 0) != sizeof its || its.writer != holder) {
+        return fail("lockstep-address has not reported its filter");
+    }
+    its.filter_problem.back() = '\0';
+    if (its.filter_problem.front() != '\0') {
+        return fail(its.filter_problem.data());
+    }
+    return std::chrono::milliseconds(its.lease_ms);
 }
 
 address_guard::address_guard(qb_loop_t* loop, const service_address& address,
@@ -46,9 +74,14 @@ int address_guard::lock() const {
 }
 
 pid_t address_guard::pid() const {
-    struct flock holder = {};
-    holder.l_type = F_WRLCK;
-    return ::fcntl(lock(), F_GETLK, &holder) == 0 && holder.l_type != F_UNLCK ? holder.l_pid : 0;
+    return holder_of(lock());
+}
+
+// It is of an earlier release, or was started with another token.
+bool address_guard::is_outdated() const {
+    guard_record its;
+    return ::pread(lock(), &its, sizeof its, 0) > 0 &&
+           (its.writer != pid() || its.lease_ms != address_.lease.count());
 }
 
 bool address_guard::is_stalled() const {
@@ -72,11 +105,11 @@ void address_guard::kill() const {
 }
 
 void address_guard::start(std::function<void(const step_end&)> started) {
-    if (!has_lease(address_) || is_running()) {
+    if (!has_lease(address_) || (is_running() && !is_outdated())) {
         keep_running();
         started({step_end::kind::done, {}});
     } else {
-        if (check_.is_set()) { // a monitor has noticed it before the timer
+        if (check_.is_set() && !is_running()) { // a monitor has noticed it before the timer
             restart_.note();
         }
         started_ = std::move(started);
@@ -103,7 +136,8 @@ void address_guard::launch() {
     check_.cancel();
     starter_.run(
         {{daemon::helper_program("lockstep-address"), lock_file_, address_.resource,
-          address_.address, std::to_string(address_.prefix), interface_of(address_)},
+          address_.address, std::to_string(address_.prefix), interface_of(address_),
+          std::to_string(address_.lease.count())},
          {},
          {},
          guard_starts_within},

@@ -1,8 +1,9 @@
 // Starts, watches and stops the program lockstep-address for one service address.
 //
-// That program gives the address a short lifetime in the kernel, and renews it while the engine
-// proves that it is still the Primary. So the address of an isolated node expires even if all its
-// processes hang. The program outlives lockstepd, whose restart must not disturb clients.
+// That program renews a lease while the engine proves that it is still the Primary. The kernel
+// enforces it twice: a filter silences the address when the lease ends (address_filter.hpp), and
+// the address has a lifetime of some seconds. So the address of an isolated node expires even if
+// all its processes hang. The program outlives lockstepd, whose restart must not disturb clients.
 #pragma once
 
 #include <functional>
@@ -36,12 +37,13 @@ private:
     int lock() const;
     pid_t pid() const;
     bool is_stalled() const;
+    bool is_outdated() const;
     void kill() const;
 
     const service_address& address_;
     const std::function<void(const std::string&)> log_;
-    // The program locks this file, and stores the monotonic time of its last round in it. If
-    // /run is full, the file stays empty, and its modification time is that time.
+    // The program locks this file, and stores a guard_record in it. If /run is full, the file stays
+    // empty, and its modification time is that of the last round.
     const std::string lock_file_;
     // It stays open, so that the guard also works while the daemon lacks descriptors.
     mutable owned_fd lock_;
@@ -54,5 +56,10 @@ private:
 
 // The in-kernel DRBD cannot give that proof, so its addresses are permanent.
 bool has_lease(const service_address& address);
+
+// The lease that a filter enforces for the running address. `if_stopped` says whether the next
+// start can have a filter.
+result<std::chrono::milliseconds> enforced_lease(const service_address& address,
+                                                 const result<>& if_stopped);
 
 } // namespace lockstep::services

@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
-#include <linux/rtnetlink.h>
 #include <net/if.h>
 #include <netinet/if_ether.h>
 #include <netpacket/packet.h>
@@ -21,6 +20,8 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/services/steps/address_filter.hpp"
+#include "daemon/services/steps/netlink_request.hpp"
 #include "kernel/base/owned_fd.hpp"
 
 namespace lockstep::services {
@@ -105,6 +106,7 @@ result<> address_network::prepare() const {
 }
 
 result<> address_network::release() const {
+    address_filter::remove(ip_);
     return ip_.is_ipv6 ? change_route(RTM_DELROUTE, 0, ESRCH) : result<>();
 }
 
@@ -164,42 +166,20 @@ result<bool> address_network::has_route() const {
 
 result<> address_network::change_route(std::uint16_t type, std::uint16_t flags,
                                        int harmless_error) const {
-    struct {
-        nlmsghdr header;
-        rtmsg route;
-        rtattr network_header;
-        std::array<std::uint8_t, 16> network;
-        rtattr interface_header;
-        std::uint32_t interface;
-        rtattr metric_header;
-        std::uint32_t metric;
-    } request = {};
-    request.header.nlmsg_len = sizeof request;
-    request.header.nlmsg_type = type;
-    request.header.nlmsg_flags = NLM_F_REQUEST | NLM_F_ACK | flags;
-    request.route.rtm_family = AF_INET6;
-    request.route.rtm_dst_len = static_cast<std::uint8_t>(address_.prefix);
-    request.route.rtm_table = RT_TABLE_MAIN;
-    request.route.rtm_protocol = RTPROT_STATIC;
-    request.route.rtm_type = RTN_UNICAST;
-    request.network_header = {RTA_LENGTH(sizeof request.network), RTA_DST};
-    request.network = ip_.first(address_.prefix).bytes;
-    request.interface_header = {RTA_LENGTH(sizeof request.interface), RTA_OIF};
-    request.interface = ::if_nametoindex(find_interface().c_str());
-    request.metric_header = {RTA_LENGTH(sizeof request.metric), RTA_PRIORITY};
-    request.metric = metric();
-    struct {
-        nlmsghdr header;
-        nlmsgerr result;
-    } answer = {};
-    const owned_fd netlink(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
-    if (!netlink.valid() || ::send(netlink.get(), &request, sizeof request, 0) < 0 ||
-        ::recv(netlink.get(), &answer, sizeof answer, 0) < 0) {
-        answer.result.error = -errno;
-    }
-    if (answer.result.error != 0 && answer.result.error != -harmless_error) {
-        return fail_errno(-answer.result.error,
-                          "cannot change the route to the network of " + address_.address,
+    rtmsg route = {};
+    route.rtm_family = AF_INET6;
+    route.rtm_dst_len = static_cast<std::uint8_t>(address_.prefix);
+    route.rtm_table = RT_TABLE_MAIN;
+    route.rtm_protocol = RTPROT_STATIC;
+    route.rtm_type = RTN_UNICAST;
+    const ip_address network = ip_.first(address_.prefix);
+    const int code = netlink_request(type, flags, route)
+                         .bytes(RTA_DST, std::as_bytes(std::span(network.bytes)))
+                         .number(RTA_OIF, ::if_nametoindex(find_interface().c_str()))
+                         .number(RTA_PRIORITY, metric())
+                         .send();
+    if (code != 0 && code != harmless_error) {
+        return fail_errno(code, "cannot change the route to the network of " + address_.address,
                           find_interface());
     }
     return {};

@@ -39,7 +39,7 @@ public:
     result<> prepare() const;
     // Before the address is deleted.
     result<> prepare_removal() const { return ip_.is_ipv6 ? result<>() : promote_secondaries(); }
-    // Removes the route. promote_secondaries stays, as another service address may depend on it.
+    // Removes the route and the filter. promote_secondaries stays for the other service addresses.
     result<> release() const;
     // Sends a gratuitous ARP request. IPaddr2 does that too, but not if /run is full.
     void announce() const;

@@ -5,6 +5,7 @@ endforeach()
 # This test is among the longest, so it starts first, even if no earlier run has measured it.
 set_tests_properties(failover_3 PROPERTIES COST 500)
 lockstep_scenarios(outage 400 outage_scenarios.py)
+lockstep_scenarios(silent_address 300 address_scenarios.py)
 
 # Some sequences of random faults, the same ones each time. `./check long` draws a hundred new ones.
 foreach(nodes IN ITEMS 3 4 5)

@@ -7,6 +7,7 @@ import time
 from harness.checks import expect, until
 from harness.corosync import Lines
 from harness.matrix.cluster import ADDRESS
+from harness.matrix.witness import Witness
 from harness.programs import commit_log
 
 
@@ -16,6 +17,7 @@ class Client:
         self.lines = Lines(["ip", "netns", "exec", cluster.hub, sys.executable, "-IS", commit_log.__file__,
                             "client", ADDRESS])
         self.duplicates = []
+        self.witness = Witness(cluster, ADDRESS)
         self.ended = threading.Event()
         self.watcher = threading.Thread(target=self._watch_address, daemon=True)
 
@@ -26,13 +28,17 @@ class Client:
     def __exit__(self, *_):
         self.ended.set()
         self.watcher.join()
+        self.witness.close()
         self.lines.close()
 
     def _watch_address(self):
-        while not self.ended.wait(0.05):
+        witness = Witness(self.cluster, ADDRESS)
+        while not self.ended.wait(0.02):
             holders = [each for each in self.cluster.nodes if each.has_address()]
-            if len(holders) > 1 and holders[0].has_address():  # it did not move between the two reads
+            holders = [each for each in holders if len(holders) > 1 and witness.gets_answer(each)]
+            if len(holders) > 1 and witness.gets_answer(holders[0]):  # it did not move between the two probes
                 self.duplicates.append(time.strftime("%T"))
+        witness.close()
 
     def commits(self):
         """(number, instance of the service, time)"""
@@ -61,7 +67,7 @@ class Client:
         acknowledged = {number for number, _, _ in self.commits()}
         lost = acknowledged - set(server.run("cat", commit_log.DATA).split())
         expect(not lost, f"acknowledged commits are lost: {sorted(lost)}")
-        expect(not self.duplicates, f"the address was on two nodes at {sorted(set(self.duplicates))}")
+        expect(not self.duplicates, f"two nodes answered for the address at {sorted(set(self.duplicates))}")
         active = {}  # from the end of an instance's first commit until the start of its last successful one
         for node in self.cluster.nodes:
             for instance, began, ended in map(str.split, node.read_file(commit_log.ACTIVITY).splitlines()):

@@ -4,6 +4,7 @@ eth0, and replication uses eth1. The timeouts are those of `lockstep setup`."""
 import contextlib
 import json
 import os
+import re
 import signal
 import subprocess
 from dataclasses import dataclass
@@ -11,7 +12,8 @@ from dataclasses import dataclass
 from harness.checks import Failed, until
 from harness.corosync import CorosyncCluster, CorosyncNode
 from harness.daemons import ENVIRONMENT, FENCING, HANDLERS, LOG
-from harness.matrix.quorum_device import QUORUM, QuorumDevice
+from harness.matrix import witness
+from harness.matrix.quorum_device import QuorumDevice, device_section
 from harness.nodes import NETWORK
 from harness.power_switch import PowerSwitch, put_agent
 from harness.programs import commit_log
@@ -86,6 +88,10 @@ class MatrixNode(CorosyncNode):
         super().__init__(*arguments)
         self.faulty = {}  # by device, see add_faulty_disk()
 
+    def start(self):
+        super().start()
+        witness.plug_in(self)
+
     def clear_away(self):
         for path in self.faulty.values():
             self.hang(path, False)  # a process that waits for a disk cannot end
@@ -150,14 +156,16 @@ class MatrixNode(CorosyncNode):
 
 
 class MatrixCluster(CorosyncCluster):
-    """`faulty`: (node name, device) of a disk that can fail. sdb1 has the data, and sda1 the daemon's state."""
+    """`faulty`: (node name, device) of a disk that can fail. sdb1 has the data, and sda1 the daemon's state.
+    `as_setup`: corosync has no settings for busy test machines."""
 
     node_type = MatrixNode
 
-    def __init__(self, name, stage, topology, faulty=None, faulty_handler=False, **options):
+    def __init__(self, name, stage, topology, faulty=None, faulty_handler=False, as_setup=False, **options):
         super().__init__(name, stage, ("alpha", "beta", "gamma")[:topology.nodes], networks=2, environment=ON_LOOP,
-                         quorum=QUORUM if topology.has_device else "two_node: 1" * (topology.nodes == 2), **options)
+                         quorum=device_section(as_setup) if topology.has_device else "two_node: 1" * (topology.nodes == 2), **options)
         self.topology = topology
+        self.as_setup = as_setup
         self.faulty = faulty
         self.policy = POLICY
         self.faulty_handler = faulty_handler
@@ -177,6 +185,12 @@ class MatrixCluster(CorosyncCluster):
         self.device.stop()
         self.switch.__exit__()
         super().__exit__()
+
+    def configuration(self, quorum):
+        text = super().configuration(quorum)
+        if self.as_setup:
+            text = re.sub(r"    interface {.*?}\n", f"    consensus: {self.token // 2}\n" * (len(self.nodes) == 2), text, flags=re.S)
+        return text
 
     def drbd_conf(self):
         if len(self.hosts) == 2:

@@ -6,12 +6,14 @@ import subprocess
 from harness.checks import SLOWNESS
 from harness.nodes import NETWORK
 
-# For corosync.conf. The device notices a dead node after 1.2 times `timeout`.
-QUORUM = f"""device {{
+
+def device_section(as_setup):
+    """For corosync.conf. The device notices a dead node after 1.2 times `timeout`."""
+    return f"""device {{
         model: net
         votes: 1
-        timeout: {int(2000 * SLOWNESS)}
-        sync_timeout: {int(6000 * SLOWNESS)}
+        timeout: {2000 if as_setup else int(2000 * SLOWNESS)}
+        sync_timeout: {4000 if as_setup else int(6000 * SLOWNESS)}
         net {{
             host: {NETWORK}.1
             algorithm: ffsplit

@@ -13,7 +13,7 @@ from harness.matrix.faults import CLIENT, REPLICATION, briefly, dropped, flappin
 from harness.matrix.pacemaker import AGENT
 
 DETECTION = 2.2 * TOKEN / 1000 / SLOWNESS
-NODE_LOST = DETECTION + 4
+NODE_LOST = DETECTION + 2
 DEVICE = 2  # until the quorum device has voted
 
 

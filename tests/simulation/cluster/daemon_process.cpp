@@ -73,6 +73,18 @@ void daemon_process::started() {
         events_->listen();
     }
     on_start();
+    if (settings_.quorum_device && settings_.fencing_device) {
+        beat();
+    }
+}
+
+// Only the fencing beside a quorum device needs the heartbeats.
+void daemon_process::beat() {
+    call_at(now() + second, [this] {
+        member().broadcast_other(
+            daemon::group_message(supervision::message(supervision::heartbeat{now()})));
+        beat();
+    });
 }
 
 daemon::resource_terms daemon_process::terms() {

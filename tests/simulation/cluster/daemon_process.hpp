@@ -81,6 +81,7 @@ private:
     unsigned side() const { return member().id() - 1; }
     node& engine() const { return *world_.nodes[side()]; }
     daemon::resource_terms terms();
+    void beat();
     void type(daemon::verb what, const std::string& node = {});
     void note(const std::string& line);
 

@@ -6,8 +6,18 @@ namespace {
 
 using namespace lockstep::arbiter;
 
-struct pair_with_device {
+constexpr instant second = 1'000'000'000;
+
+struct pair_with_device final : test::surroundings {
+    void command(node_id, engine_command) override {}
+    void answer(node_id, std::uint64_t, fence_answer) override {}
+    void keep_dropped(node_id, bool) override {}
+    void fence(node_id, node_id) override {}
+    void set_timer(node_id, instant) override {}
+    instant now() const override { return time; }
+
     pair_with_device() {
+        nodes.at(1).around = nodes.at(2).around = this;
         nodes.settle();
         book(1).found_cluster(1, 1);
         nodes.settle();
@@ -33,6 +43,32 @@ struct pair_with_device {
         return book(node).open();
     }
 
+    bool fences(node_id node) {
+        book(node).say_off(3 - node);
+        nodes.settle();
+        return book(node).open();
+    }
+    bool restarts(node_id node) {
+        nodes.crash(node);
+        nodes.start(node);
+        nodes.settle();
+        return book(node).open();
+    }
+    void heal() {
+        nodes.heal();
+        nodes.settle();
+    }
+    void claim_fencing() {
+        for (const node_id each : {1, 2}) {
+            book(each).claim_fencing(true);
+        }
+        nodes.settle();
+        for (const node_id each : {1, 2}) {
+            book(each).was_in_contact(time);
+        }
+    }
+
+    instant time = second;
     test::group nodes{1, 2};
 };
 
@@ -81,6 +117,94 @@ void fencing_decides_only_while_the_device_is_not_in_use(void**) {
     }
 }
 
+void the_winner_keeps_its_right_through_restarts_and_the_loser_never_gets_it(void**) {
+    for (const bool by_device : {true, false}) {
+        pair_with_device it;
+        it.connect(2, by_device ? 12 : 0);
+        it.split();
+        assert_true(by_device ? it.grant(1) : it.fences(1));
+        assert_true(it.restarts(1));
+        assert_true(it.restarts(1));
+        assert_false(it.restarts(2));
+        it.connect(2, 13);
+        assert_false(it.grant(2));
+        assert_false(it.fences(2));
+    }
+}
+
+void a_common_view_ends_that_right(void**) {
+    pair_with_device it;
+    it.split();
+    assert_true(it.grant(1));
+    it.heal();
+    it.split();
+    assert_true(it.grant(2));
+    assert_false(it.restarts(1));
+    assert_true(it.restarts(2));
+}
+
+// An earlier release keeps the record of the right, but promises views as before.
+void a_promise_by_an_earlier_release_ends_it_too(void**) {
+    pair_with_device it;
+    it.split();
+    assert_true(it.grant(1));
+    it.nodes.crash(1);
+    ++it.nodes.at(1).disk.value().promised;
+    it.nodes.start(1);
+    it.nodes.settle();
+    assert_false(it.book(1).open());
+}
+
+void the_winner_gives_a_reinstalled_node_its_vote_back(void**) {
+    pair_with_device it;
+    it.split();
+    assert_true(it.grant(1));
+    it.nodes.crash(2, false);
+    it.nodes.start(2);
+    it.heal();
+    assert_true(it.book(2).open() && it.book(2).state().votes);
+    it.split();
+    assert_false(it.restarts(1));
+    assert_true(it.nodes.fault().empty());
+}
+
+void a_fencing_in_time_replaces_the_vote(void**) {
+    for (const instant took : {fencing_counts_for - 1, fencing_counts_for}) {
+        pair_with_device it;
+        it.claim_fencing();
+        it.split();
+        assert_true(it.book(1).off_to_decide().empty()); // the device may still vote
+        it.connect(1, 0);
+        assert_true(it.book(1).off_to_decide() == node_set{2});
+        it.time += took;
+        assert_int_equal(it.fences(1), took < fencing_counts_for);
+    }
+}
+
+void beside_such_a_claim_the_vote_counts_after_a_fencing_or_a_wait(void**) {
+    for (const bool fencing_works : {true, false}) {
+        pair_with_device it;
+        it.claim_fencing();
+        it.split();
+        assert_false(it.grant(1));
+        it.time += vote_waits_for - 1;
+        it.book(1).timer();
+        assert_false(it.grant(1));
+        it.time += fencing_works ? 0 : 1;
+        assert_true(fencing_works ? it.fences(1) : it.grant(1));
+    }
+}
+
+void nobody_waits_for_a_node_that_has_withdrawn_its_claim(void**) {
+    pair_with_device it;
+    it.claim_fencing();
+    it.book(2).claim_fencing(false);
+    it.nodes.settle();
+    it.split();
+    assert_true(it.grant(1));
+    assert_false(it.fences(2));
+}
+
 } // namespace
 
 int main() {
@@ -89,6 +213,13 @@ int main() {
         cmocka_unit_test(a_node_that_was_without_quorum_may_be_stale),
         cmocka_unit_test(a_node_that_has_reconnected_or_restarted_may_be_stale),
         cmocka_unit_test(fencing_decides_only_while_the_device_is_not_in_use),
+        cmocka_unit_test(the_winner_keeps_its_right_through_restarts_and_the_loser_never_gets_it),
+        cmocka_unit_test(a_common_view_ends_that_right),
+        cmocka_unit_test(a_promise_by_an_earlier_release_ends_it_too),
+        cmocka_unit_test(the_winner_gives_a_reinstalled_node_its_vote_back),
+        cmocka_unit_test(a_fencing_in_time_replaces_the_vote),
+        cmocka_unit_test(beside_such_a_claim_the_vote_counts_after_a_fencing_or_a_wait),
+        cmocka_unit_test(nobody_waits_for_a_node_that_has_withdrawn_its_claim),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

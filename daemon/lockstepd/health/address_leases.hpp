@@ -1,0 +1,19 @@
+// Finds out which leases the filters of this node's service addresses enforce. The other nodes wait
+// that long after its loss.
+#pragma once
+
+#include "daemon/resource/local_resources.hpp"
+#include "daemon/services/steps/address_filter.hpp"
+
+namespace lockstep::probes {
+
+class address_leases {
+public:
+    // Adds the leases, or warnings.
+    void add_to(supervision::node_health& own, const daemon::local_resources& resources) const;
+
+private:
+    const result<> means_ = services::address_filter::try_out();
+};
+
+} // namespace lockstep::probes
