@@ -191,8 +191,9 @@ class NewSite(Site):
 
 
 @contextlib.contextmanager
-def new_site(name, stage, nodes=3, data_mebibytes=32):
-    with BootedCluster(name, f"{os.path.abspath(stage)}:{server_root()}", ("alpha", "beta", "gamma", "delta")[:nodes]) as cluster:
+def new_site(name, stage, nodes=3, data_mebibytes=32, **options):
+    names = ("alpha", "beta", "gamma", "delta", "epsilon")[:nodes]
+    with BootedCluster(name, f"{os.path.abspath(stage)}:{server_root()}", names, **options) as cluster:
         site = NewSite(cluster)
         for node in site.nodes:
             site.install(node)

@@ -175,7 +175,8 @@ void check_pacemaker_devices(const cib::configuration& pacemaker, findings& into
 
 // Two nodes without a device have no majority, and nobody takes over.
 void check_own_devices(const setup& all, const config::resource& resource, findings& into) {
-    if (!all.corosync || all.corosync->nodes.size() != 2 || all.corosync->has_counted_device()) {
+    if (!all.corosync || all.corosync->nodes.size() != 2 || all.corosync->has_counted_device() ||
+        all.accepts_no_failover) {
         return;
     }
     for (const auto* host : named_hosts(resource)) {
@@ -190,8 +191,8 @@ void check_own_devices(const setup& all, const config::resource& resource, findi
                 fmt::format("there are two nodes, and no device can fence {}: its failure causes "
                             "no failover",
                             host->names_text()),
-                "add a third node that only votes, a quorum device, or a fencing device: see "
-                "lockstep.conf(5)");
+                "add a third node that only votes, a quorum device, or a fencing device: lockstep "
+                "invite, add-quorum-device or add-fencing");
         }
     }
 }

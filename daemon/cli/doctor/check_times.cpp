@@ -67,7 +67,7 @@ void check_membership(const corosync_conf& conf, findings& into) {
                         conf.join->count(), consensus.count()),
             "take out the line join");
     }
-    if (consensus < least) {
+    if (consensus < least && conf.nodes.size() != 2) {
         into.warning(
             conf.file,
             fmt::format("consensus is {} ms, and a token may take {} ms: nodes may agree on "

@@ -64,6 +64,7 @@ struct setup {
     std::optional<cib::configuration> pacemaker; // none: there is no Pacemaker
     std::string fencer_problem;                  // why lockstepd can't ask its fencer
     fencing::plan devices;                       // lockstepd's, to turn nodes off
+    bool accepts_no_failover = false;            // setup's plan has said so, or no service had one
     std::set<std::string> by_lockstepd;          // resources that the daemons place
     std::set<std::string> recorded;              // resources of which they keep a record
     std::vector<std::string> missing_programs;   // of handlers and fencing: a sentence each

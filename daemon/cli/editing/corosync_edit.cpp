@@ -1,7 +1,10 @@
 #include "daemon/cli/editing/corosync_edit.hpp"
 
+#include <algorithm>
 #include <cstdlib>
+#include <set>
 #include <sstream>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -16,8 +19,10 @@ static std::string node_text(const std::string& name, std::uint32_t id,
     return text + "    }\n";
 }
 
-result<std::string> with_node(const std::string& text, const std::string& name, std::uint32_t id,
-                              const std::vector<std::string>& addresses) {
+// Appends `added` to a section of the top level, and raises a config_version. `dropped` has the
+// paths of keys and of whole sections, such as "quorum.two_node".
+static result<std::string> edited(const std::string& text, const std::string& section,
+                                  const std::string& added, const std::set<std::string>& dropped) {
     std::string made;
     std::vector<std::string> sections;
     bool is_added = false;
@@ -25,27 +30,55 @@ result<std::string> with_node(const std::string& text, const std::string& name, 
     for (std::string line; std::getline(lines, line);) {
         std::string key;
         std::istringstream(line.substr(0, line.find_first_of(":{"))) >> key;
-        const auto is_in = [&sections](const char* section) {
-            return sections.size() == 1 && sections[0] == section;
-        };
+        const std::string path =
+            sections.empty() ? key : sections[0] + "." + (sections.size() > 1 ? sections[1] : key);
         if (key.starts_with('}') && !sections.empty()) {
-            if (is_in("nodelist") && !is_added) {
-                made += node_text(name, id, addresses);
-                is_added = true;
+            if (sections == std::vector{section} && !std::exchange(is_added, true)) {
+                made += added;
             }
             sections.pop_back();
         } else if (!key.starts_with('#') && line.find('{') != std::string::npos) {
             sections.push_back(key);
-        } else if (is_in("quorum") && (key == "two_node" || key == "expected_votes")) {
-            continue;
-        } else if (is_in("totem") && key == "config_version") {
+        } else if (path == "totem.config_version") {
             const std::size_t value = line.find(':') + 1;
             line = fmt::format("{} {}", line.substr(0, value),
                                std::strtoull(line.c_str() + value, nullptr, 10) + 1);
         }
-        made += line + "\n";
+        made += dropped.contains(path) ? "" : line + "\n";
     }
-    return is_added ? result<std::string>(made) : fail("it has no nodelist");
+    return is_added ? result<std::string>(made) : fail("it has no " + section);
+}
+
+result<std::string> with_node(const std::string& text, const std::string& name, std::uint32_t id,
+                              const std::vector<std::string>& addresses, bool has_short_consensus) {
+    std::set<std::string> dropped = {"quorum.two_node", "quorum.expected_votes"};
+    if (has_short_consensus) {
+        dropped.insert("totem.consensus");
+    }
+    return edited(text, "nodelist", node_text(name, id, addresses), dropped);
+}
+
+// qnetd notices a dead node after 1.2 times `timeout`, and accepts no less than 1.25 s. corosync
+// waits up to `sync_timeout` for its answer after each change of the membership.
+result<std::string> with_device(const std::string& text, const std::string& host,
+                                std::chrono::milliseconds token) {
+    const auto timeout = std::clamp<std::int64_t>(2 * token.count(), 2000, 60'000);
+    return edited(text, "quorum",
+                  fmt::format(R"(    device {{
+        model: net
+        votes: 1
+        timeout: {}
+        sync_timeout: {}
+        net {{
+            host: {}
+            algorithm: ffsplit
+            tls: required
+        }}
+    }}
+)",
+                              timeout, 2 * timeout, host),
+                  {"quorum.two_node", "quorum.expected_votes", "quorum.wait_for_all",
+                   "quorum.last_man_standing", "quorum.auto_tie_breaker", "quorum.device"});
 }
 
 std::optional<std::string> key_file_in(const std::string& text) {

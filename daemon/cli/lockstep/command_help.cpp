@@ -21,7 +21,9 @@ void group_commands(CLI::App& program) {
         {"Repair", {"force-majority", "fence", "scrub", "divergence", "takeover", "rollback"}},
         {"Set up and configure",
          {"reload", "setup", "join", "add", "apply", "versions", "certificates", "from-cman"}},
-        {"Change the cluster", {"invite", "replicas", "grow", "retire", "shutdown", "change"}},
+        {"Change the cluster",
+         {"invite", "add-quorum-device", "add-fencing", "replicas", "grow", "retire", "shutdown",
+          "change"}},
         {"Change the cluster's records", {"init", "add-node", "remove-node", "create", "remove"}}};
     for (CLI::App* const each : program.get_subcommands({})) {
         each->group("");

@@ -322,6 +322,8 @@ int main(int argc, char** argv) try {
                     "checks this node's configuration files, and installs them on all nodes"),
           std::pair("join", "joins a cluster by the invitation of setup or invite"),
           std::pair("invite", "adds a node, or replaces a dead one"),
+          std::pair("add-quorum-device", "gives two nodes a third vote from corosync-qnetd"),
+          std::pair("add-fencing", "tries the fencing devices of nodes, and configures them"),
           std::pair("replicas", "adds, moves or removes replicas"),
           std::pair("grow", "grows the logical volumes, the device and the file system"),
           std::pair("retire", "ends a resource"),

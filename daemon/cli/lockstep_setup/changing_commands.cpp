@@ -12,6 +12,8 @@
 #include "daemon/cli/lockstep_setup/add_command.hpp"
 #include "daemon/cli/lockstep_setup/apply_command.hpp"
 #include "daemon/cli/lockstep_setup/commands/change_command.hpp"
+#include "daemon/cli/lockstep_setup/commands/device_command.hpp"
+#include "daemon/cli/lockstep_setup/commands/fencing_command.hpp"
 #include "daemon/cli/lockstep_setup/commands/grow_command.hpp"
 #include "daemon/cli/lockstep_setup/commands/replicas_command.hpp"
 #include "daemon/cli/lockstep_setup/commands/retire_command.hpp"
@@ -172,6 +174,21 @@ void add_life_cycle(command_list& all) {
     add_yes(shutdown, stopped->change);
 }
 
+void add_devices(command_list& all) {
+    const auto [device, voting] = all.add<device_options>(
+        "add-quorum-device", "gives two nodes a third vote from corosync-qnetd", add_quorum_device);
+    device->add_option("HOST", voting->login, "or USER@HOST, for ssh")->required();
+    add_yes_and_keep(device, voting->change);
+    const auto [fencing, fenced] = all.add<fencing_options>(
+        "add-fencing", "tries the fencing devices of nodes, and configures them", add_fencing);
+    fencing
+        ->add_option("NODE_AND_DEVICE", fenced->words,
+                     "as: alpha 'fence_ipmilan ip=... password=...'; - reads a device from the "
+                     "standard input")
+        ->required();
+    add_yes(fencing, fenced->change);
+}
+
 void add_change(CLI::App& program, chosen_command& chosen) {
     const auto how = std::make_shared<change_command_options>();
     CLI::App* const made =
@@ -198,6 +215,7 @@ void add_changing_commands(CLI::App& program, const std::string& host, chosen_co
     add_addition(all, host);
     add_apply(all);
     add_life_cycle(all);
+    add_devices(all);
     add_change(program, chosen);
 }
 

@@ -7,6 +7,7 @@
 #include "daemon/cli/doctor/checks.hpp"
 #include "daemon/cli/doctor/report.hpp"
 #include "daemon/cli/lockstep_setup/joining/setup_invitations.hpp"
+#include "daemon/cli/lockstep_setup/setup_takeover.hpp"
 #include "daemon/cli/lockstep_setup/this_setup.hpp"
 #include "daemon/cli/setup/commissioning.hpp"
 #include "daemon/cli/setup/interview.hpp"
@@ -17,7 +18,9 @@ namespace lockstep::daemon {
 namespace {
 
 result<setup::plan> planned(const setup::answers& wanted, const setup::survey& here) {
-    const auto files = setup::files_for(wanted, here);
+    const auto files = setup::files_for(wanted, here).and_then([&](const auto& all) {
+        return try_takeover_means(wanted, here).map([&all] { return all; });
+    });
     if (!files) {
         return tl::unexpected(files.error());
     }
@@ -43,12 +46,14 @@ nlohmann::json json_of_setup(const setup::plan& what, const setup::answers& want
             {"text", setup::text_of(what, wanted)}};
 }
 
-result<> consult_doctor(const setup::answers& wanted, const std::string& host) {
+result<> consult_doctor(const setup::plan& what, const setup::answers& wanted,
+                        const std::string& host) {
     doctor::findings found;
     doctor::setup all = read_setup(host, {}, found);
     if (wanted.failover == "manual") {
         all.corosync.reset(); // if there is one, it is not of this pair
     }
+    all.accepts_no_failover = what.lacks_failover;
     doctor::examine(all, found);
     std::cout << "+ lockstep doctor\n" << doctor::text_of(all, found) << std::flush;
     return doctor::exit_code_of(found) == 0
@@ -72,6 +77,7 @@ result<> commission(const setup::plan& what, const setup::answers& wanted,
                     const std::string& host) {
     return setup::carry_out(what)
         .and_then([&] { return meet_the_others(what, wanted, host); })
+        .and_then([&] { return add_takeover_means(wanted, host); })
         .and_then([&] {
             return what.loads_clone ? setup::hand_over_to_pacemaker(wanted, host) : result<>();
         })
@@ -79,7 +85,7 @@ result<> commission(const setup::plan& what, const setup::answers& wanted,
             // Until Pacemaker has the resource its handlers would be named as wrong.
             return wanted.failover == "pacemaker" && !what.loads_clone
                        ? result<>()
-                       : consult_doctor(wanted, host);
+                       : consult_doctor(what, wanted, host);
         })
         .and_then([&] {
             std::cout << setup::what_comes_next(what, wanted);
@@ -116,8 +122,9 @@ result<> set_up(setup_options how, const std::string& host, nlohmann::json& repo
     if (!what) {
         return tl::unexpected(what.error());
     }
-    const bool changes =
-        !what->files.empty() || !what->key_commands.empty() || !setup::is_complete(how.given, host);
+    const bool changes = !what->files.empty() || !what->key_commands.empty() ||
+                         !setup::is_complete(how.given, host) ||
+                         (how.given.has_takeover_means() && !here.has_takeover_means);
     if (wishes.is_dry_run && wishes.as_json) {
         report = json_of_setup(*what, how.given);
         report["changes"] = changes;

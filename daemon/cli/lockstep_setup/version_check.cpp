@@ -204,9 +204,11 @@ private:
     doctor::setup check_as_doctor() {
         doctor::findings found;
         doctor::setup all = read_setup(drbdadm::node_name(), checked_files_, found);
+        const policies before = policies_of(apply::installed_files(store_));
+        all.accepts_no_failover = before.named().empty();
         doctor::examine(all, found);
-        check_new_steps(policies_of(apply::installed_files(store_)), policies_of(wanted_.files),
-                        all.drbd, all.host, checked_files_.added_resource, found);
+        check_new_steps(before, policies_of(wanted_.files), all.drbd, all.host,
+                        checked_files_.added_resource, found);
         for (const doctor::finding& each : found.all()) {
             const bool is_error =
                 each.severity == doctor::severity::error && !known_errors_.contains(each.what.what);

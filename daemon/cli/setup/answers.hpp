@@ -15,6 +15,7 @@ struct member {
     std::string address;
     std::string disk;
     std::string replication_address{}; // empty: `address`, which corosync uses
+    std::string fencing{};             // its device: see daemon/cli/editing/fencing_edit.hpp
 };
 
 struct answers {
@@ -24,13 +25,15 @@ struct answers {
     // The first has the data, the second gets a copy, and the third is "none", or votes, or has a
     // disk too.
     std::array<member, 3> nodes;
-    std::string failover; // manual, lockstepd, pacemaker
-    std::string secure;   // yes, no
-    std::string token{};  // corosync's, in ms; empty: the usual one
+    std::string failover;        // manual, lockstepd, pacemaker
+    std::string secure;          // yes, no
+    std::string token{};         // corosync's, in ms; empty: the usual one
+    std::string quorum_device{}; // [USER@]HOST
     // A pair gets the metadata of a mesh, so that it can become one while it runs.
     bool has_spare_slots = false;
 
     bool is_secure() const { return secure == "yes"; }
+    bool has_takeover_means() const { return !quorum_device.empty() || !nodes[0].fencing.empty(); }
     std::span<const member> members() const {
         return {nodes.data(), nodes[2].name == "none" ? 2U : 3U};
     }

@@ -1,5 +1,7 @@
 #include "daemon/cli/setup/interview.hpp"
+#include "daemon/cli/editing/fencing_edit.hpp"
 #include "daemon/cli/setup/plan.hpp"
+#include "daemon/cli/setup/qnetd_host.hpp"
 
 #include <arpa/inet.h>
 
@@ -137,7 +139,56 @@ question number_question(const std::string& option, const std::string& text, std
     return {option, text, &answer, first_free, wrong};
 }
 
+void add_takeover_means(std::vector<question>& all, answers& into) {
+    const auto none = [](const survey&) { return "none"; };
+    const auto lacks_vote = [&into](const survey& here) {
+        return into.members().size() == 2 && here.cluster.size() <= 2 && !here.has_pacemaker &&
+               !here.has_takeover_means &&
+               (into.failover.empty() || into.failover == "lockstepd") && into.secure != "no";
+    };
+    all.push_back({"--quorum-device", "Host with corosync-qnetd for a third vote, or none",
+                   &into.quorum_device, none,
+                   [&into](const survey&) {
+                       return into.quorum_device == "none" ? ""
+                              : into.members().size() != 2 ? "three nodes need none"
+                              : !qnetd_host::named(into.quorum_device)
+                                  ? "it has to be HOST or USER@HOST"
+                                  : "";
+                   },
+                   false, lacks_vote});
+    const auto wrong_device = [](const member& node) {
+        const auto parsed = editing::fencing_statement(node.name, node.fencing);
+        return parsed ? "" : parsed.error().what + "; " + parsed.error().remedy;
+    };
+    all.push_back({"--first-fencing",
+                   "Fencing device of the first node (AGENT NAME=VALUE ...), or none",
+                   &into.nodes[0].fencing, none,
+                   [&into, wrong_device](const survey&) {
+                       return into.nodes[0].fencing == "none" ? "" : wrong_device(into.nodes[0]);
+                   },
+                   false, lacks_vote});
+    all.push_back({"--second-fencing", "Fencing device of the second node", &into.nodes[1].fencing,
+                   [](const survey&) { return ""; },
+                   [&into, wrong_device](const survey&) {
+                       const bool is_none = into.nodes[1].fencing == "none";
+                       return into.nodes[0].fencing.empty()
+                                  ? (is_none ? "" : "the first node needs one too")
+                                  : wrong_device(into.nodes[1]);
+                   },
+                   false, [&into](const survey&) { return !into.nodes[0].fencing.empty(); }});
+}
+
+// It may hold a password.
+std::string shown(const question& what) {
+    return what.option.ends_with("-fencing")
+               ? "'" + what.answer->substr(0, what.answer->find(' ')) + " ...'"
+               : *what.answer;
+}
+
 std::string wrong_failover(const answers& so_far, const survey& here) {
+    if (so_far.has_takeover_means() && so_far.failover != "lockstepd") {
+        return "setup configures a quorum device and fencing only for lockstepd";
+    }
     if (so_far.failover == "manual") {
         return so_far.members().size() == so_far.replicas().size()
                    ? ""
@@ -179,7 +230,7 @@ result<> take(const question& what, const survey& here) {
         return fail("this option is needed", what.option, "lockstep setup --help lists all");
     }
     const std::string objection = what.objection(here);
-    return objection.empty() ? result<>() : fail(objection, what.option + " " + *what.answer);
+    return objection.empty() ? result<>() : fail(objection, what.option + " " + shown(what));
 }
 
 void introduce(const survey& here, std::ostream& out) {
@@ -199,6 +250,7 @@ std::vector<question> questions_for(answers& into) {
     add_node(all, into, 0, "--first", "Node whose data is kept");
     add_node(all, into, 1, "--second", "Node that gets a copy");
     add_node(all, into, 2, "--third", "Node that only votes, or none");
+    add_takeover_means(all, into);
     all.push_back({"--failover", "Failover: manual, lockstepd or pacemaker", &into.failover,
                    [&into](const survey& here) {
                        if (const auto earlier = here.file(resource_file_of(into));
@@ -206,19 +258,24 @@ std::vector<question> questions_for(answers& into) {
                            return "lockstepd";
                        }
                        return here.has_pacemaker && !here.cluster.empty() ? "pacemaker"
-                              : into.members().size() == 3                ? "lockstepd"
-                                                                          : "manual";
+                              : into.members().size() == 3 || into.has_takeover_means()
+                                  ? "lockstepd"
+                                  : "manual";
                    },
                    [&into](const survey& here) { return wrong_failover(into, here); }});
-    all.push_back(
-        {"--secure", "Encrypt the traffic between the nodes: yes or no", &into.secure,
-         [&into](const survey& here) {
-             const auto earlier = here.file(resource_file_of(into));
-             return !earlier || earlier->find("tls yes;") != std::string::npos ? "yes" : "no";
-         },
-         [&into](const survey&) {
-             return into.is_secure() || into.secure == "no" ? "" : "it has to be yes or no";
-         }});
+    all.push_back({"--secure", "Encrypt the traffic between the nodes: yes or no", &into.secure,
+                   [&into](const survey& here) {
+                       const auto earlier = here.file(resource_file_of(into));
+                       return !earlier || earlier->find("tls yes;") != std::string::npos ? "yes"
+                                                                                         : "no";
+                   },
+                   [&into](const survey&) {
+                       return into.is_secure()      ? ""
+                              : into.secure != "no" ? "it has to be yes or no"
+                              : into.has_takeover_means()
+                                  ? "the keys and passwords of the devices need that"
+                                  : "";
+                   }});
     all.push_back({"--token",
                    "Milliseconds after which corosync counts a silent node as lost",
                    &into.token,
@@ -246,10 +303,15 @@ result<> interview(answers& into, const survey& here, std::istream* person, std:
         // Each node would suggest itself.
         return fail("this option is needed", "--first", "name the node whose data is kept");
     } else if (into.secure.empty()) {
-        into.secure = "no"; // scripts for earlier releases copy no keys
+        const auto is_given = [](const std::string& word) {
+            return !word.empty() && word != "none";
+        };
+        // Scripts for earlier releases copy no keys.
+        into.secure =
+            is_given(into.quorum_device) || is_given(into.nodes[0].fencing) ? "yes" : "no";
     }
     for (const question& each : questions_for(into)) {
-        if (each.is_optional && each.answer->empty()) {
+        if (each.answer->empty() && (each.is_optional || (each.is_due && !each.is_due(here)))) {
             continue;
         }
         if (each.option.starts_with("--third-") && into.members().size() == 2) {
@@ -264,10 +326,13 @@ result<> interview(answers& into, const survey& here, std::istream* person, std:
         if (!answered) {
             return answered;
         }
+        if (each.is_due && *each.answer == "none") {
+            each.answer->clear();
+        }
     }
     for (const member& each : into.members()) {
-        if (each.replication_address.empty() !=
-            (each.disk.empty() || into.nodes[0].replication_address.empty())) {
+        if (each.replication_address.empty() != into.nodes[0].replication_address.empty() &&
+            !(each.disk.empty() && each.replication_address.empty())) {
             return fail("the replication addresses do not match the disks", each.name,
                         "give one for each node with a disk, or for none");
         }
@@ -295,7 +360,7 @@ std::string command_line_of(answers given) {
             });
         if (!each.answer->empty()) {
             line +=
-                fmt::format("{}{} {}", begins_line ? " \\\n    " : " ", each.option, *each.answer);
+                fmt::format("{}{} {}", begins_line ? " \\\n    " : " ", each.option, shown(each));
         }
     }
     return line;

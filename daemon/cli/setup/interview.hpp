@@ -21,6 +21,8 @@ struct question {
     // command as it is.
     std::function<std::string(const survey&)> objection;
     bool is_optional = false; // it is only an option, and is never asked
+    // Otherwise it is asked only if this is null or true. The answer "none" then counts as empty.
+    std::function<bool(const survey&)> is_due = nullptr;
 };
 
 // In their order; they refer to `into`.

@@ -26,6 +26,30 @@ void add_units(plan& to, const answers& wanted, const survey& here) {
     }
 }
 
+std::string text_of_takeover(const plan& what, const answers& wanted) {
+    std::string text;
+    if (!wanted.nodes[0].fencing.empty()) {
+        text += fmt::format("{} adds the fencing devices to /etc/lockstep.conf.\n",
+                            wanted.nodes[0].name);
+    }
+    if (!wanted.quorum_device.empty()) {
+        text += fmt::format("{} gets a certificate from {} by ssh, and adds that quorum device to "
+                            "corosync.conf.\n",
+                            wanted.nodes[0].name, wanted.quorum_device);
+    }
+    if (what.lacks_failover) {
+        text +=
+            wanted.failover == "manual"
+                ? "\nNothing will fail over: a person must promote the other node.\n"
+                : "\nNothing will fail over: neither of two nodes has a majority alone. Each of "
+                  "these commands changes that later:\n"
+                  "    lockstep invite NODE\n"
+                  "    lockstep add-quorum-device HOST\n"
+                  "    lockstep add-fencing NODE DEVICE NODE DEVICE\n";
+    }
+    return text;
+}
+
 } // namespace
 
 std::vector<command> commands_for_disk(const std::string& resource, const disk_use& use,
@@ -74,6 +98,9 @@ plan plan_for(const answers& wanted, const survey& here, std::vector<planned_fil
         made.brings_data = disk == disk_content::data;
     }
     made.loads_clone = wanted.failover == "pacemaker" && here.has_crmsh;
+    made.lacks_failover = wanted.members().size() == 2 && here.cluster.size() <= 2 &&
+                          wanted.failover != "pacemaker" && !wanted.has_takeover_means() &&
+                          !here.has_takeover_means;
     if (here.has_systemd) {
         add_units(made, wanted, here);
     }
@@ -110,7 +137,8 @@ std::string text_of(const plan& what, const answers& wanted) {
                                         : "") +
            (what.loads_clone ? fmt::format("At last {} runs: crm configure load update {}\n",
                                            wanted.nodes[0].name, pacemaker_file_of(wanted))
-                             : "");
+                             : "") +
+           text_of_takeover(what, wanted);
 }
 
 std::string what_comes_next(const plan& what, const answers& wanted) {

@@ -27,8 +27,13 @@ struct plan {
     std::vector<planned_file> files;
     std::vector<command> commands; // that need no other node
     bool brings_data = false;
-    bool loads_clone = false; // into Pacemaker, by crmsh
+    bool loads_clone = false;    // into Pacemaker, by crmsh
+    bool lacks_failover = false; // two nodes, of which neither can go on alone
 };
+
+// Each node computes the same name, and the clusters of one quorum device get different ones.
+std::string cluster_name_of(const answers& wanted);
+std::string members_text(const answers& wanted);
 
 std::string resource_file_of(const answers& wanted);
 std::string pacemaker_file_of(const answers& wanted);

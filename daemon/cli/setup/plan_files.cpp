@@ -6,6 +6,7 @@
 
 #include "daemon/cli/setup/keys.hpp"
 #include "daemon/cli/setup/plan.hpp"
+#include "kernel/base/crc32c.hpp"
 
 namespace lockstep::setup {
 
@@ -14,14 +15,23 @@ namespace {
 constexpr const char* corosync_file = "/etc/corosync/corosync.conf";
 constexpr const char* settings_file = "/etc/lockstep.conf";
 
+// knet needs each link on all nodes.
+bool has_two_links(const answers& wanted) {
+    return std::ranges::none_of(wanted.members(), [](const member& each) {
+        return each.replication_address.empty() || each.replication_address == each.address;
+    });
+}
+
+// corosync.conf(5) allows a consensus below the token only for two nodes.
 std::string corosync_text(const answers& wanted) {
+    const unsigned long token = wanted.token.empty() ? 1000 : std::stoul(wanted.token);
     std::string text = fmt::format(
         R"(totem {{
     version: 2
-    cluster_name: lockstep
+    cluster_name: {}
     token: {}
     token_coefficient: 0
-{}}}
+{}{}}}
 quorum {{
     provider: corosync_votequorum
 {}}}
@@ -30,7 +40,8 @@ logging {{
 }}
 nodelist {{
 )",
-        wanted.token.empty() ? "1000" : wanted.token,
+        cluster_name_of(wanted), token,
+        wanted.members().size() == 2 ? fmt::format("    consensus: {}\n", token / 2) : "",
         wanted.is_secure() ? "    crypto_cipher: aes256\n    crypto_hash: sha256\n" : "",
         wanted.members().size() == 2 ? "    two_node: 1\n" : "");
     unsigned id = 0;
@@ -39,9 +50,12 @@ nodelist {{
         name: {}
         nodeid: {}
         ring0_addr: {}
-    }}
+{}    }}
 )",
-                            each.name, ++id, each.address);
+                            each.name, ++id, each.address,
+                            has_two_links(wanted)
+                                ? fmt::format("        ring1_addr: {}\n", each.replication_address)
+                                : "");
     }
     return text + "}\n";
 }
@@ -88,6 +102,19 @@ result<> check_names(const answers& wanted, const survey& here) {
 }
 
 } // namespace
+
+std::string members_text(const answers& wanted) {
+    std::string all;
+    for (const member& each : wanted.members()) {
+        all += each.name + " " + each.address + " ";
+    }
+    return all;
+}
+
+std::string cluster_name_of(const answers& wanted) {
+    const std::string members = members_text(wanted);
+    return fmt::format("lockstep-{:08x}", crc32c(std::as_bytes(std::span(members))));
+}
 
 std::string resource_text(const answers& wanted) {
     std::string text =

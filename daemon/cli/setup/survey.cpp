@@ -125,6 +125,8 @@ survey survey_of(const doctor::setup& configured) {
             compare_running_corosync(*configured.corosync, here);
         }
     }
+    here.has_takeover_means = (configured.corosync && configured.corosync->has_device) ||
+                              !configured.devices.nodes.empty();
     here.has_corosync = daemon::run_to_end({{"corosync", "-v"}, {}, {}}).good();
     here.has_pacemaker =
         configured.pacemaker &&

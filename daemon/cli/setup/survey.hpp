@@ -25,6 +25,7 @@ struct survey {
     std::string token;               // of that file, in ms
     std::string corosync_difference; // between the running corosync and the file
     bool runs_lone_corosync = false; // it knows only this node, so a restart disturbs nobody
+    bool has_takeover_means = false; // a quorum device or a fencing device
     bool has_corosync = false;
     bool has_pacemaker = false; // it runs
     bool has_crmsh = false;

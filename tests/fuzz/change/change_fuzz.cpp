@@ -4,10 +4,12 @@
 
 #include "daemon/cli/change/transaction.hpp"
 #include "daemon/cli/editing/corosync_edit.hpp"
+#include "daemon/cli/editing/fencing_edit.hpp"
 #include "daemon/cli/editing/outline.hpp"
 #include "daemon/cli/editing/resource_edit.hpp"
 #include "daemon/cli/invitation/message.hpp"
 #include "daemon/cli/invitation/token.hpp"
+#include "kernel/base/check.hpp"
 
 static void require(bool holds) {
     if (!holds) {
@@ -31,6 +33,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         (void)editing::with_quorum(each, "r", true);
     }
     (void)editing::with_node(text, "a", 1, {"192.0.2.1"});
+    (void)editing::with_device(text, "a", {});
+    (void)editing::with_fencing(text, "a", "node a { agent fence_a; }");
+    if (const auto statement = editing::fencing_statement("a", text)) {
+        const auto parsed = editing::parse_outline(*statement);
+        LOCKSTEP_CHECK(parsed && parsed->size() == 1);
+    }
     if (const auto token = invitation::parse_token(text)) {
         require(invitation::parse_token(token->text()) == *token);
     }

@@ -1,5 +1,6 @@
 // The edits of the life cycle keep what the administrator has written.
 #include "daemon/cli/editing/corosync_edit.hpp"
+#include "daemon/cli/editing/fencing_edit.hpp"
 #include "daemon/cli/editing/outline.hpp"
 #include "daemon/cli/editing/resource_edit.hpp"
 #include "unit/cmocka.hpp"
@@ -87,6 +88,28 @@ void corosyncs_key_may_be_elsewhere(void**) {
     assert_true(key_file_in("totem {\n  keyfile: /root/k\n  key: abc\n}\n") == "/root/k");
 }
 
+void a_device_replaces_two_node_and_an_earlier_device(void**) {
+    const std::string before = "totem {\n}\nquorum {\n  provider: p\n  two_node: 1\n}\n";
+    const std::string first = with_device(before, "one", std::chrono::seconds(3)).value();
+    assert_true(first.find("timeout: 6000") != first.npos && first.find("two_node") == first.npos);
+    assert_string_equal(with_device(first, "two", {}).value().c_str(),
+                        with_device(before, "two", {}).value().c_str());
+}
+
+void the_options_of_a_fencing_device_stay_text(void**) {
+    const std::string statement =
+        fencing_statement("a", R"(fence_x ip=1;} password="b \" c")").value();
+    assert_string_equal(statement.c_str(),
+                        R"(node "a" { agent fence_x; ip "1;}"; password "b \" c"; })");
+    const std::string once = with_fencing("", "a", statement).value();
+    assert_string_equal(with_fencing(once, "a", statement).value().c_str(), once.c_str());
+    for (const char* wrong : {"", "rm x=1", "fence_x secret", "fence_x a= secret",
+                              "fence_x a=", "fence_x a=\"secret", "fence_x a=1\nb=secret"}) {
+        const auto refused = fencing_statement("a", wrong);
+        assert_true(!refused && refused.error().text().find("secret") == std::string::npos);
+    }
+}
+
 } // namespace
 
 int main() {
@@ -96,6 +119,8 @@ int main() {
         cmocka_unit_test(wrong_braces_are_refused_with_their_line),
         cmocka_unit_test(a_third_node_ends_two_node),
         cmocka_unit_test(corosyncs_key_may_be_elsewhere),
+        cmocka_unit_test(a_device_replaces_two_node_and_an_earlier_device),
+        cmocka_unit_test(the_options_of_a_fencing_device_stay_text),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

@@ -75,7 +75,7 @@ def lockstep(programs: Programs, *words: str) -> str:
     if words[0] == "certificates":  # it would create a CA
         return "" if "NODE" in programs.run("lockstep", "certificates", "--help").stdout else "no NODE"
     # A text may mention these without their arguments. The last two would act on this machine.
-    if len(words) == 1 and words[0] in ("add", "invite", "join", "replicas", "grow", "retire", "shutdown", "report"):
+    if len(words) == 1 and words[0] in ("add", "invite", "join", "add-quorum-device", "add-fencing", "replicas", "grow", "retire", "shutdown", "report"):
         usage = programs.run("lockstep", words[0], "--help").stdout
         return "" if f"lockstep {words[0]} [" in usage else usage
     if words[0] in ("fence-peer",):  # waits for the daemon

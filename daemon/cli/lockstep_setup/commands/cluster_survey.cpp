@@ -45,6 +45,11 @@ bool cluster_survey::is_pacemakers(const config::resource& it) const {
            (configured.pacemaker && configured.pacemaker->clone_of(it.name) != nullptr);
 }
 
+bool cluster_survey::has_pacemaker() const {
+    return std::ranges::any_of(configured.drbd.resources,
+                               [this](const auto& each) { return is_pacemakers(*each); });
+}
+
 bool cluster_survey::is_online(const std::string& node) const {
     return online_voters(cluster).contains(node);
 }

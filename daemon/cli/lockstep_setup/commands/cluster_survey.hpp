@@ -23,6 +23,10 @@ struct cluster_survey {
 
     result<const config::resource*> resource(const std::string& name) const;
     bool is_pacemakers(const config::resource& it) const;
+    bool has_pacemaker() const; // it manages any of the resources
+    bool has_quorum_device() const {
+        return configured.corosync && configured.corosync->has_device;
+    }
     bool is_online(const std::string& node) const;
     result<> check_online(const node_list& nodes) const;
     // Fails unless all of them are connected and UpToDate.

@@ -1,15 +1,18 @@
 #include "daemon/cli/lockstep_setup/joining/invite_command.hpp"
 
 #include <algorithm>
+#include <filesystem>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "daemon/base/process/printable.hpp"
 #include "daemon/cli/editing/corosync_edit.hpp"
+#include "daemon/cli/lockstep_setup/actions/device_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/file_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/replica_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/resource_actions.hpp"
+#include "daemon/cli/lockstep_setup/commands/corosync_steps.hpp"
 #include "daemon/cli/lockstep_setup/commands/replica_plan.hpp"
 #include "daemon/cli/lockstep_setup/joining/admission.hpp"
 #include "daemon/cli/lockstep_setup/joining/certificate_plan.hpp"
@@ -77,9 +80,7 @@ private:
             return fail("this is no host name", printable_line(node_),
                         "give what uname -n prints there");
         }
-        if (std::ranges::any_of(survey_.configured.drbd.resources, [this](const auto& each) {
-                return survey_.is_pacemakers(*each);
-            })) {
+        if (survey_.has_pacemaker()) {
             return fail("Pacemaker manages this cluster", {},
                         fmt::format("run crm cluster join on {0}, start lockstepd there, and run "
                                     "lockstep add-node {0}",
@@ -171,29 +172,18 @@ private:
         for (const status::cluster_status::voter& each : survey_.cluster.voters) {
             id = std::max(id, each.id);
         }
+        const auto edit = [&](const std::string& text) {
+            return editing::with_node(text, node_, id + 1, addresses_,
+                                      conf.consensus && *conf.consensus < conf.whole_token());
+        };
         return choose_addresses(conf)
             .and_then([&] { return survey_.check_online(nodes); })
-            .and_then([&]() -> result<> {
-                put_files widened;
-                put_files earlier;
-                for (const std::string& each : nodes) {
-                    const std::string& own = members.at(each).corosync_conf.bytes;
-                    const auto text = editing::with_node(own, node_, id + 1, addresses_);
-                    if (!text) {
-                        return fail(text.error().what, corosync_file_ + " on " + each);
-                    }
-                    corosync_text_ = each == survey_.places.node ? *text : corosync_text_;
-                    widened.files[each] = {{corosync_file_, {*text}, node_file::same_mode}};
-                    earlier.files[each] = {{corosync_file_, {own}, node_file::same_mode}};
-                }
-                const auto reload = in_driver("Reload corosync", reload_corosync{});
-                made_.add({{}, reload});
-                made_.add({on_nodes(nodes, fmt::format("Add {} to corosync.conf", node_), widened),
-                           on_nodes(nodes, "Restore corosync.conf", earlier,
-                                    change::if_offline::deferred)});
-                made_.add(change::step{reload});
-                return {};
-            });
+            .and_then([&] { return edit(corosync_text_); })
+            .and_then([&](const std::string& own) {
+                corosync_text_ = own;
+                return corosync_steps(members, fmt::format("Add {} to corosync.conf", node_), edit);
+            })
+            .map([this](const std::vector<change::step>& steps) { made_.add(steps); });
     }
 
     result<change_plan> await_guest() {
@@ -270,6 +260,14 @@ private:
             files.push_back({key_file, {*key}, 0400});
         }
         files.push_back({corosync_file_, {corosync_text_}, key_file.empty() ? 0600U : 0644U});
+        std::error_code ignored; // a device without TLS has no keys
+        for (const auto& each :
+             std::filesystem::directory_iterator(device_key_directory, ignored)) {
+            if (const auto content = read_file_unchanged(each.path());
+                content && survey_.has_quorum_device()) {
+                files.push_back({each.path(), {*content}});
+            }
+        }
         if (const auto mode = read_file_unchanged(drbd_mode_file)) {
             files.push_back({drbd_mode_file, {*mode}, 0644});
         }
@@ -284,6 +282,11 @@ private:
             in_driver(fmt::format("Send {} the keys and the files", node_), admit_node{node_})});
         made_.add(change::step{
             in_driver(fmt::format("Wait for the daemons of {}", node_), await_node{node_})});
+        if (survey_.has_quorum_device()) {
+            made_.add(change::step{
+                on_nodes({node_}, "Start corosync-qdevice on " + node_,
+                         run_commands{{{"systemctl", "enable", "--now", "corosync-qdevice"}}})});
+        }
         made_.add(vote());
     }
 

@@ -6,10 +6,12 @@
 #include "agent/drbdadm/load.hpp"
 #include "daemon/cli/lockstep_setup/actions/add_copy.hpp"
 #include "daemon/cli/lockstep_setup/actions/added_service.hpp"
+#include "daemon/cli/lockstep_setup/actions/device_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/disk_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/file_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/local_service.hpp"
 #include "daemon/cli/lockstep_setup/actions/node_actions.hpp"
+#include "daemon/cli/lockstep_setup/actions/power_state.hpp"
 #include "daemon/cli/lockstep_setup/actions/replica_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/resource_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/service_files.hpp"
@@ -53,14 +55,15 @@ using driver_actions =
           convert_metadata, become_mesh, grow_device, prepare_nodes, begin_replication,
           copy_in_early, copy_in_rest, release_copy, copy_back, await_added_service,
           load_into_pacemaker, copy_out_early, copy_out_rest, return_local_copy, reload_corosync,
-          start_local_service, stop_local_service, await_restart, admit_node, await_node>;
+          start_local_service, stop_local_service, await_restart, admit_node, await_node,
+          certify_cluster, await_device>;
 using node_actions =
     table<run_commands, put_files, unprepare_node, remove_service_files, enlarge_disks,
           create_metadata, drop_replica, add_bitmap_slots, grow_file_systems, mark_shutdown,
-          power_off, discard_local_copy, switch_files, start_replica>;
-using node_queries =
-    table<read_journal, read_node, read_disks, read_engine, read_service, read_files,
-          read_certificates, read_report, read_free_space, survey_node, read_findings, try_files>;
+          power_off, discard_local_copy, switch_files, start_replica, install_device_keys>;
+using node_queries = table<read_journal, read_node, read_disks, read_engine, read_service,
+                           read_files, read_certificates, read_report, read_free_space, survey_node,
+                           read_findings, try_files, try_device, read_power_state>;
 
 // A node that has just returned, or whose driver has died, may still be installing a version.
 result<> await_chosen_version(const apply_here_options& how) {

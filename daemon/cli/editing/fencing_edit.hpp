@@ -1,0 +1,20 @@
+// Gives a node its fencing device in the text of lockstep.conf. No I/O.
+#pragma once
+
+#include <string>
+
+#include "kernel/base/error.hpp"
+
+namespace lockstep::editing {
+
+constexpr std::size_t device_bytes_max = 4096;
+
+// Turns `fence_ipmilan ip=192.0.2.11 password="a b"` into the statement for that node. No error
+// quotes the text, which may hold a password.
+result<std::string> fencing_statement(const std::string& node, const std::string& device);
+
+// It replaces the earlier devices of that node.
+result<std::string> with_fencing(const std::string& settings, const std::string& node,
+                                 const std::string& statement);
+
+} // namespace lockstep::editing

@@ -1,0 +1,18 @@
+// The steps that edit each node's own corosync.conf, and reload it.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "daemon/cli/change/journal.hpp"
+#include "daemon/cli/lockstep_setup/actions/node_actions.hpp"
+
+namespace lockstep::daemon {
+
+result<std::vector<change::step>>
+corosync_steps(const std::map<std::string, read_node::answer>& members, const std::string& text,
+               const std::function<result<std::string>(const std::string&)>& edit);
+
+} // namespace lockstep::daemon
