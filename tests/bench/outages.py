@@ -18,8 +18,8 @@ from harness.package import make_package, make_root
 GIVEN_UP_AFTER = 75  # seconds
 RUNS_MAX = 3  # timeouts decide an outage, so it varies little
 # The fault as a row of the matrix; the goals in seconds without and with a fencing device.
-FAULTS = {"power loss": ("node/dies", DETECTION + 4, DETECTION + 0.5),
-          "partition": ("node/partitioned", DETECTION + 4, DETECTION + 0.5),
+FAULTS = {"power loss": ("node/dies", DETECTION + 0.8, DETECTION + 0.5),
+          "partition": ("node/partitioned", DETECTION + 0.8, DETECTION + 0.5),
           "client network lost": ("client-network/dies", 10, 10),
           "engine hangs": ("engine/hangs", None, 15),
           "disk hangs": ("disk/hangs", None, 35),
