@@ -1,12 +1,12 @@
 # The engine program; its own headers are seen by nobody else.
 set(own ${CMAKE_BINARY_DIR}/rooms/engine/kernel)
 file(MAKE_DIRECTORY ${own})
-foreach(header engine_process engine_recovery engine_resizes engine_settings engine_target engine_volumes)
+foreach(header engine_process engine_recovery engine_resizes engine_settings engine_snapshots engine_target engine_volumes)
   file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/${header}.hpp ${own}/${header}.hpp SYMBOLIC)
 endforeach()
 
 add_executable(lockstep-engine engine.cpp engine_process.cpp engine_settings.cpp
-               engine_recovery.cpp engine_resizes.cpp engine_runtime.cpp engine_succession.cpp
+               engine_recovery.cpp engine_resizes.cpp engine_runtime.cpp engine_snapshots.cpp engine_succession.cpp
                engine_surroundings.cpp engine_target.cpp engine_volumes.cpp)
 target_include_directories(lockstep-engine PRIVATE ${CMAKE_BINARY_DIR}/rooms/engine)
 target_compile_definitions(lockstep-engine PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")

@@ -311,9 +311,10 @@ result<> process::start_front_ends() {
     control::surroundings& around = *this;
     replica_target_ =
         std::make_unique<control::resource_target>(*resource_, around, [this] { changed(); });
+    snapshots_ = std::make_unique<snapshots>(*loop_, ports_->disks(), claims_, *log_);
     target_ = std::make_unique<target>(
         *loop_, *replica_target_, *resource_, *volumes_, log_->recent(), ports_->helpers(),
-        *keeper_,
+        *keeper_, *snapshots_,
         target::hooks{
             [this] { apply_cpu_mask(); },
             [this](const std::string& name, const on_done& done) { rename(name, done); }});
@@ -468,6 +469,7 @@ void process::shut_down() {
     }
     server_.reset();
     target_.reset();
+    snapshots_.reset();
     replica_target_.reset();
     volumes_.reset();
     front_ends_.reset();

@@ -163,6 +163,7 @@ private:
     std::unique_ptr<device::front_ends> front_ends_;
     std::unique_ptr<volumes> volumes_;
     std::unique_ptr<control::resource_target> replica_target_;
+    std::unique_ptr<snapshots> snapshots_;
     std::unique_ptr<target> target_;
     std::unique_ptr<control::socket_server> server_;
     std::uint64_t disk_call_ = 0; // a successor can call handlers before it has a server

@@ -104,6 +104,14 @@ void target::dispatch(const request& what, on_reply done) {
             });
         });
         break;
+    case command::take_snapshot:
+        snapshots_.take(what, inner_.look(), std::move(done));
+        break;
+    case command::end_snapshot: {
+        const result<> was_valid = snapshots_.end(what.snapshot_id);
+        done(was_valid ? reply{} : control::to_reply(was_valid.error()));
+        break;
+    }
     case command::restart_fence_handlers:
         helpers_.cancel_unlimited(); // they fail, and so are called again
         resource_.repeat_failed_fencing();

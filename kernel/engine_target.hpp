@@ -10,6 +10,7 @@
 //                            disk and peer. Not held up by what else is under way.
 //   resize                   the replica, then see engine_resizes.hpp
 //   rename-resource          the process alone: see engine_runtime.cpp
+//   take-snapshot, end-snapshot  see engine_snapshots.hpp
 //   resource-options         the replica, then the CPU mask
 //
 // With permanent devices, the answers to new-minor, attach and secondary wait for the placeholders.
@@ -25,6 +26,7 @@
 
 #include "kernel/control/target.hpp"
 #include "kernel/engine_resizes.hpp"
+#include "kernel/engine_snapshots.hpp"
 #include "kernel/engine_volumes.hpp"
 #include "kernel/host/event_loop.hpp"
 #include "kernel/host/helper_calls.hpp"
@@ -41,10 +43,10 @@ public:
 
     target(host::event_loop& loop, control::target& inner, replica::resource& resource,
            volumes& volumes, const host::recent_log& log, host::helper_calls& helpers,
-           host::keeper& keeper, hooks calls)
+           host::keeper& keeper, snapshots& snapshots, hooks calls)
         : loop_(loop), inner_(inner), resource_(resource), volumes_(volumes),
           resizes_(loop, resource, volumes), log_(log), helpers_(helpers), keeper_(keeper),
-          calls_(std::move(calls)) {}
+          snapshots_(snapshots), calls_(std::move(calls)) {}
     ~target() override {
         loop_.clear_timer(patience_);
         loop_.remove(demotion_);
@@ -91,6 +93,7 @@ private:
     const host::recent_log& log_;
     host::helper_calls& helpers_;
     host::keeper& keeper_;
+    snapshots& snapshots_;
     std::uint32_t fence_peer_failures_ = 0;
     hooks calls_;
     bool busy_ = false;

@@ -53,6 +53,14 @@ std::string rollback_path(const std::string& undo_path, std::uint64_t id) {
     return fmt::format("{}.rollback-{:016x}", undo_path, id);
 }
 
+std::string snapshot_path(const std::string& undo_path, std::uint64_t id) {
+    return fmt::format("{}.snapshot-{:016x}", undo_path, id);
+}
+
+std::string snapshot_claim(std::uint64_t id) {
+    return fmt::format("snapshot-{:016x}", id);
+}
+
 std::string undo_claim(std::uint64_t id) {
     return fmt::format("undo-{:016x}", id);
 }

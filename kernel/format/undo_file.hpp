@@ -1,11 +1,12 @@
-// The undo file holds blocks as they were before a split-brain repair, or before a resync.
+// The undo file holds blocks as they were before a split-brain repair, a resync or a snapshot.
 // Integers are big-endian.
 //
 //   header:   0 "LSUNDO", version u16 | 8 id u64 | 16 device_bytes u64 | 24 unix_time u64
 //   records:  0 block number u64 | 8 data, 4096 bytes | 4104 CRC-32C of the above u32
 //
-// Records are only appended, and are durable before their blocks are overwritten. The first record
-// with a wrong checksum ends the file.
+// Records are only appended, before their blocks are overwritten. They are durable by then, except
+// those of a snapshot, which ends with its engine. The first record with a wrong checksum ends the
+// file.
 #pragma once
 
 #include <array>
@@ -45,6 +46,10 @@ inline bool may_be_torn_tail(std::uint64_t bytes) {
 
 // The file of a rollback point, beside the undo file of the volume.
 std::string rollback_path(const std::string& undo_path, std::uint64_t id);
+
+std::string snapshot_path(const std::string& undo_path, std::uint64_t id);
+// The readers of a snapshot hold this claim. The id of each undo file is this id plus its volume.
+std::string snapshot_claim(std::uint64_t id);
 
 // The engine holds the claim of this name for as long as every overwritten block is in the file.
 std::string undo_claim(std::uint64_t id);

@@ -79,6 +79,21 @@ disk_request* request_line::pop() {
 
 // --- the queue ---
 
+bool disk_queue::has_writes(const backing_disk& on) const {
+    const auto is_write = [](const disk_request* request) {
+        return request != nullptr && request->device == replica::backing::data &&
+               request->op != operation_kind::read && request->op != operation_kind::flush;
+    };
+    for (const disk_request* each = on.waiting_.first; each != nullptr; each = each->next) {
+        if (is_write(each)) {
+            return true;
+        }
+    }
+    return std::ranges::any_of(operations_, [&](const auto& each) {
+        return each->disk == &on && is_write(each->request);
+    });
+}
+
 disk_queue::disk_queue(event_loop& loop, std::size_t operations, on_done done)
     : loop_(loop), done_(std::move(done)) {
     for (std::size_t i = 0; i < operations; ++i) {

@@ -70,6 +70,8 @@ public:
     void refuse(replica::disk_request& request) { refuse(request, missing_); }
     void fail(replica::disk_request& request) { refuse(request, failed_); }
     std::size_t under_way() const { return under_way_; }
+    // Some request that changes the data of that disk has not ended. It searches all operations.
+    bool has_writes(const backing_disk& on) const;
 
 private:
     friend class backing_disk;

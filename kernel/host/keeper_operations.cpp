@@ -23,6 +23,7 @@ constexpr keeper_operation operations[] = {
     {"discard-server", discard_server_operation},
     {"undo-server", undo_server_operation},
     {"rollback-server", rollback_server_operation},
+    {"snapshot-server", rollback_server_operation},
     {"read-tls-files", read_tls_files_operation},
     {"run-helper", run_helper_operation, true},
     {"outlive-shutdown", outlive_shutdown_operation, false, true},

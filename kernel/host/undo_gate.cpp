@@ -19,6 +19,19 @@ constexpr instant rollback_reply_max = 30 * second;
 constexpr instant rollback_load_max = 300 * second; // for the largest file
 constexpr instant undo_lifetime = second * 24 * 3600;
 
+block_range range_of(const replica::disk_request& request) {
+    return {request.offset / format::undo_block_bytes,
+            (request.offset + request.size + format::undo_block_bytes - 1) /
+                format::undo_block_bytes};
+}
+
+// An older keeper refuses the other names, instead of replacing the file of a rollback point.
+const char* server_for(undo_purpose purpose) {
+    return purpose == undo_purpose::repair     ? "undo-server"
+           : purpose == undo_purpose::snapshot ? "snapshot-server"
+                                               : "rollback-server";
+}
+
 std::vector<block_range> ranges_of(const replica::bitmap& marked, std::uint64_t blocks_max) {
     std::vector<block_range> ranges;
     for (std::uint64_t first = marked.find_next_set(0); first < marked.bits() && blocks_max > 0;) {
@@ -38,11 +51,18 @@ undo_gate::undo_gate(parts use, const plan& what, const replica::bitmap& changed
       ends_at_(what.purpose == undo_purpose::repair ? use_.loop.now() + undo_lifetime : never),
       purpose_(what.purpose) {
     const auto started = start_server(what, changed);
+    if (purpose_ == undo_purpose::snapshot) {
+        saved_.emplace((what.device_bytes + format::undo_block_bytes - 1) /
+                       format::undo_block_bytes);
+        if (!use_.claims.take(claim_, 0)) {
+            ::shutdown(socket_.get(), SHUT_RDWR);
+        }
+    }
     if (purpose_ != undo_purpose::repair) {
         // An empty range makes the server open its file. A server that is not there sends no reply.
         const block_range none;
         ::send(socket_.get(), &none, sizeof none, MSG_DONTWAIT | MSG_NOSIGNAL);
-        const bool is_new = purpose_ == undo_purpose::new_rollback;
+        const bool is_new = purpose_ != undo_purpose::resumed_rollback;
         state_ = is_new ? state::creating : state::saving;
         await_reply(is_new ? undo_reply_max : rollback_load_max);
     } else if (const auto claimed =
@@ -68,8 +88,7 @@ result<> undo_gate::start_server(const plan& what, const replica::bitmap& change
     }
     socket_.reset(ends[0]);
     const owned_fd theirs(ends[1]);
-    // An older keeper refuses the other name, instead of replacing the file of a rollback point.
-    use_.companion.call({what.purpose == undo_purpose::repair ? "undo-server" : "rollback-server",
+    use_.companion.call({server_for(what.purpose),
                          {what.path, std::to_string(what.id), std::to_string(what.device_bytes),
                           std::to_string(what.blocks_max), std::to_string(changed.weight()),
                           std::to_string(static_cast<int>(what.purpose))},
@@ -85,7 +104,12 @@ void undo_gate::submit(replica::disk_request& request) {
         use_.pass(request);
         return;
     }
-    if (request.device == replica::backing::metadata) {
+    // After a shrink, internal metadata lie within a snapshot.
+    if (saved_ && saved_->has_all(range_of(request))) {
+        use_.pass(request);
+        return;
+    }
+    if (!saved_ && request.device == replica::backing::metadata) {
         state_ == state::creating ? metadata_.push(request) : use_.pass(request);
         return;
     }
@@ -96,24 +120,21 @@ void undo_gate::submit(replica::disk_request& request) {
 }
 
 void undo_gate::send_batch() {
-    std::array<block_range, undo_ranges_max> ranges;
-    std::size_t count = 0;
-    while (count < ranges.size() && queued_.first != nullptr) {
+    for (batch_size_ = 0; batch_size_ < batch_.size() && queued_.first != nullptr;) {
         replica::disk_request& each = *queued_.pop();
-        ranges.at(count++) = {each.offset / format::undo_block_bytes,
-                              (each.offset + each.size + format::undo_block_bytes - 1) /
-                                  format::undo_block_bytes};
+        batch_.at(batch_size_++) =
+            saved_ ? saved_->with_read_ahead(range_of(each)) : range_of(each);
         sent_.push(each);
     }
     if (use_.loop.now() > ends_at_) {
         stop();
         return;
     }
-    if (::send(socket_.get(), ranges.data(), count * sizeof(block_range),
+    if (::send(socket_.get(), batch_.data(), batch_size_ * sizeof(block_range),
                MSG_DONTWAIT | MSG_NOSIGNAL) < 0) {
         ::shutdown(socket_.get(), SHUT_RDWR); // the wait for the reply ends at once
     }
-    await_reply(purpose_ == undo_purpose::repair ? undo_reply_max : rollback_reply_max);
+    await_reply(purpose_ == undo_purpose::repair || saved_ ? undo_reply_max : rollback_reply_max);
 }
 
 void undo_gate::await_reply(instant limit) {
@@ -121,7 +142,42 @@ void undo_gate::await_reply(instant limit) {
     use_.loop.set_timer(deadline_, use_.loop.now() + limit);
 }
 
+// A reader must not see a block before an earlier write to it, and again after that write.
+void undo_gate::await_drain() {
+    if (use_.is_drained()) {
+        go_on();
+        use_.ready();
+    } else if (use_.loop.now() > ends_at_) {
+        abandon("the disk has not completed its writes within 5 s");
+    } else {
+        use_.loop.set_timer(deadline_, use_.loop.now() + millisecond);
+    }
+}
+
+void undo_gate::go_on() {
+    state_ = state::saving;
+    ends_at_ = saved_ ? never : ends_at_;
+    for (std::size_t at = 0; saved_ && at < batch_size_; ++at) {
+        saved_->add(batch_.at(at));
+    }
+    pass_all(sent_);
+    if (queued_.first != nullptr) {
+        send_batch();
+    }
+}
+
+void undo_gate::abandon(const std::string& why) {
+    if (state_ != state::stopped) {
+        stop();
+        use_.warn(why);
+    }
+}
+
 void undo_gate::give_up(const std::string& why) {
+    if (saved_) {
+        abandon(why);
+        return;
+    }
     state_ = state::failed;
     use_.warn("This disk cannot be rolled back, and is unusable until its resync ends: " + why);
     pass_all(metadata_);
@@ -136,31 +192,38 @@ void undo_gate::replied(completion& self, int bytes, unsigned /*flags*/) {
     }
     if (gate.purpose_ != undo_purpose::repair &&
         (bytes <= 0 || gate.answer_ != undo_reply::all_saved)) {
+        const std::string excess = gate.saved_
+                                       ? "its room is used up: more was overwritten than --room"
+                                       : "the resync overwrites more than --undo-size";
         gate.give_up(bytes <= 0 ? gate.path_ + " cannot be written"
-                                : "the resync overwrites more than --undo-size, or than half of "
-                                  "the free space for " +
-                                      gate.path_);
+                                : excess + ", or than half of the free space for " + gate.path_);
         return;
     }
     if (bytes <= 0) {
         gate.stop();
         return;
     }
-    gate.state_ = state::saving;
+    if (gate.saved_ && gate.state_ == state::creating) {
+        gate.state_ = state::draining;
+        gate.ends_at_ = gate.use_.loop.now() + undo_reply_max;
+        gate.await_drain();
+        return;
+    }
     gate.pass_all(gate.metadata_);
     if (gate.answer_ != undo_reply::all_saved && gate.use_.claims.descriptor(gate.claim_) >= 0) {
         gate.use_.claims.release(gate.claim_);
         gate.use_.warn(gate.path_ + " has no room for all overwritten blocks, so lockstep "
                                     "divergence can show the discarded side only with --partial");
     }
-    gate.pass_all(gate.sent_);
-    if (gate.queued_.first != nullptr) {
-        gate.send_batch();
-    }
+    gate.go_on();
 }
 
 void undo_gate::expired(timer& self) {
     undo_gate& gate = static_cast<event<timer>&>(self).gate;
+    if (gate.state_ == state::draining) {
+        gate.await_drain();
+        return;
+    }
     if (gate.purpose_ != undo_purpose::repair) {
         gate.give_up("the file system of " + gate.path_ + " does not answer");
         return;

@@ -47,6 +47,16 @@ public:
         }
     }
 
+    // The reader of a snapshot keeps the file open, and must not keep its space.
+    ~undo_writer() {
+        if (purpose_ == undo_purpose::snapshot) {
+            [[maybe_unused]] const int ignored = ::ftruncate(file_.get(), 0);
+            remove();
+        }
+    }
+    undo_writer(const undo_writer&) = delete;
+    undo_writer& operator=(const undo_writer&) = delete;
+
     result<undo_reply> save(std::span<const block_range> ranges) {
         result<> done = file_.valid()                                ? check_not_removed()
                         : purpose_ == undo_purpose::resumed_rollback ? resume()
@@ -81,10 +91,10 @@ private:
         std::filesystem::create_directories(path_.parent_path(), ignored);
         // The names of a volume's rollback points differ only in their extensions.
         for (const auto& each : std::filesystem::directory_iterator(path_.parent_path(), ignored)) {
-            if (purpose_ == undo_purpose::repair
-                    ? each.path() == path_
-                    : each.path().stem() == path_.stem() &&
-                          each.path().extension().string().starts_with(".rollback-")) {
+            if (purpose_ == undo_purpose::new_rollback
+                    ? each.path().stem() == path_.stem() &&
+                          each.path().extension().string().starts_with(".rollback-")
+                    : each.path() == path_) {
                 std::filesystem::remove(each.path(), ignored);
             }
         }
@@ -93,7 +103,7 @@ private:
             return fail_errno(errno, "the file cannot be created");
         }
         const owned_fd directory(::open(path_.parent_path().c_str(), O_RDONLY | O_CLOEXEC));
-        if (::fsync(directory.get()) != 0) {
+        if (purpose_ != undo_purpose::snapshot && ::fsync(directory.get()) != 0) {
             return fail_errno(errno, "its directory cannot be flushed");
         }
         limit_room_to_free_space();
@@ -164,13 +174,15 @@ private:
 
     result<> flush() {
         unflushed_bytes_ = 0;
-        return ::fdatasync(file_.get()) == 0 ? result<>{}
-                                             : fail_errno(errno, "the file cannot be flushed");
+        return purpose_ == undo_purpose::snapshot || ::fdatasync(file_.get()) == 0
+                   ? result<>{}
+                   : fail_errno(errno, "the file cannot be flushed");
     }
 
     result<> check_not_removed() const {
         struct stat status = {};
-        if (::fstat(file_.get(), &status) == 0 && status.st_nlink == 0) {
+        if (purpose_ != undo_purpose::snapshot && ::fstat(file_.get(), &status) == 0 &&
+            status.st_nlink == 0) {
             return fail("the file was removed");
         }
         return {};

@@ -97,7 +97,7 @@ void volume_disks::submit_past_rollback(replica::disk_request& request) {
         return;
     }
     const bool metadata = request.device == replica::backing::metadata && disk.metadata != nullptr;
-    queue_.submit(request, metadata ? *disk.metadata : *disk.data);
+    metadata ? queue_.submit(request, *disk.metadata) : disk.snapshots->submit(request);
 }
 
 instant volume_disks::silent_for(replica::volume_number volume) const {
@@ -133,8 +133,8 @@ void volume_disks::start_undo(replica::volume_number volume, std::uint64_t id,
     }
     volume_disk& disk = found->second;
     retire(disk.undo);
-    const auto pass = [this, &data = *disk.data](replica::disk_request& request) {
-        queue_.submit(request, data);
+    const auto pass = [&snapshots = *disk.snapshots](replica::disk_request& request) {
+        snapshots.submit(request);
     };
     disk.undo = std::make_unique<undo_gate>(
         undo_gate::parts{loop_, keeper_, claims_, pass, std::move(warn)},
@@ -171,6 +171,22 @@ void volume_disks::end_rollback(replica::volume_number volume) {
         found != disks_.end() && found->second.rollback != nullptr) {
         found->second.rollback->remove_file_and_stop();
         retire(found->second.rollback);
+    }
+}
+
+void volume_disks::start_snapshot(replica::volume_number volume, snapshot_order what) {
+    const volume_disk& disk = disks_.at(volume);
+    disk.snapshots->add(
+        {loop_, keeper_, claims_, {}, std::move(what.failed), {}, {}, std::move(what.ready)},
+        {format::snapshot_path(undo_file(volume), what.id), what.id, what.sectors * 512,
+         std::uint64_t{what.room_mib} * format::undo_blocks_per_mib, disk.data->descriptor(),
+         undo_purpose::snapshot});
+}
+
+void volume_disks::end_snapshot(replica::volume_number volume, std::uint64_t id) {
+    if (const auto found = disks_.find(volume); found != disks_.end()) {
+        auto gate = found->second.snapshots->remove(id);
+        retire(gate);
     }
 }
 
@@ -298,6 +314,7 @@ result<> volume_disks::claim(opening& what, const std::string& identity, bool me
 void volume_disks::finish_open(const std::shared_ptr<opening>& what) {
     opening_.erase(what->volume);
     const replica::disk_properties properties = properties_of(what->disk);
+    what->disk.snapshots = std::make_unique<snapshot_gates>(queue_, *what->disk.data);
     disks_.emplace(what->volume, std::move(what->disk));
     what->opened(properties);
 }
@@ -357,6 +374,9 @@ void volume_disks::close(replica::volume_number volume) {
     }
     retire(disk.rollback);
     retire(disk.undo);
+    for (auto& each : disk.snapshots->abandon_all("the disk was detached")) {
+        retire(each);
+    }
     if (disk.metadata != nullptr) {
         release(std::move(disk.metadata), {});
     }

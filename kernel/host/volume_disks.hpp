@@ -13,7 +13,7 @@
 #include "kernel/host/backing_disk.hpp"
 #include "kernel/host/claims.hpp"
 #include "kernel/host/keeper.hpp"
-#include "kernel/host/undo_gate.hpp"
+#include "kernel/host/snapshot_gates.hpp"
 #include "kernel/replica/resource.hpp"
 
 namespace lockstep::host {
@@ -64,6 +64,16 @@ public:
                                  std::function<void(const std::string&)> warn,
                                  std::function<void()> failed);
     void end_rollback(replica::volume_number volume);
+    struct snapshot_order {
+        std::uint64_t id;
+        std::uint64_t sectors;
+        std::uint32_t room_mib;
+        std::function<void()> ready;
+        std::function<void(const std::string&)> failed; // also when the disk is closed
+    };
+    // For a volume with an open disk.
+    void start_snapshot(replica::volume_number volume, snapshot_order what);
+    void end_snapshot(replica::volume_number volume, std::uint64_t id);
     std::string undo_file(replica::volume_number volume) const {
         return settings_.undo_prefix + std::to_string(volume);
     }
@@ -92,6 +102,7 @@ private:
         std::vector<std::string> claimed;
         std::unique_ptr<undo_gate> rollback; // requests pass it first
         std::unique_ptr<undo_gate> undo;
+        std::unique_ptr<snapshot_gates> snapshots; // the way to `data`
     };
     struct opening;
     struct later : deferred {

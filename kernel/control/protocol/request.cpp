@@ -37,6 +37,7 @@ enum field : std::uint32_t {
     name_field = 1U << 17,
     discard_field = 1U << 18,
     limit_field = 1U << 19,
+    snapshot_fields = 1U << 20,
 };
 
 struct command_row {
@@ -45,7 +46,7 @@ struct command_row {
     std::uint32_t fields;
 };
 
-constexpr std::array<command_row, 39> rows = {{
+constexpr std::array<command_row, 41> rows = {{
     {command::status, "status", none},
     {command::events, "events", none},
     {command::new_minor, "new-minor", minor_field | volume_field | detach_field | discard_field},
@@ -78,6 +79,8 @@ constexpr std::array<command_row, 39> rows = {{
     {command::scrub, "scrub", minor_field | verify_fields},
     {command::restart_fence_handlers, "restart-fence-handlers", none},
     {command::rename_resource, "rename-resource", name_field},
+    {command::take_snapshot, "take-snapshot", snapshot_fields},
+    {command::end_snapshot, "end-snapshot", snapshot_fields},
     {command::set_node_id, "set-node-id", node_field | settings_field | mode_field},
     {command::new_peer, "new-peer", peer_field | settings_field},
     {command::del_peer, "del-peer", peer_field | force_field},
@@ -148,6 +151,10 @@ void take_fields(json_fields& fields, std::uint32_t which, request& into) {
     if ((which & limit_field) != 0) {
         into.limit_ms = static_cast<std::uint32_t>(fields.number("limit-ms", 0, max_limit_ms));
     }
+    if ((which & snapshot_fields) != 0) {
+        into.snapshot_id = fields.number("snapshot", 0);
+        into.room_mib = static_cast<std::uint32_t>(fields.number("room-mib", 0, max_room_mib));
+    }
     if ((which & disk_fields) != 0) {
         take_disk(fields, into);
     }
@@ -198,6 +205,10 @@ void put_fields(json& into, std::uint32_t which, const request& value) {
     }
     if ((which & volume_field) != 0) {
         into["volume"] = value.volume;
+    }
+    if ((which & snapshot_fields) != 0) {
+        into["snapshot"] = value.snapshot_id;
+        into["room-mib"] = value.room_mib;
     }
     if ((which & limit_field) != 0 && value.limit_ms != 0) {
         into["limit-ms"] = value.limit_ms;

@@ -49,6 +49,8 @@ enum class command : std::uint8_t {
     scrub,                  // not in drbd-utils; answered when the range has been compared
     restart_fence_handlers, // not in drbd-utils; those for which frozen I/O waits
     rename_resource,
+    take_snapshot, // not in drbd-utils; see kernel/engine_snapshots.hpp
+    end_snapshot,
     // Of DRBD 9, where nodes have numbers: all but the first need that one before them.
     set_node_id,
     new_peer,
@@ -81,6 +83,7 @@ constexpr std::uint32_t max_minor = (1U << 20) - 1;
 constexpr std::uint32_t max_volume = 65534;
 constexpr std::uint32_t max_node_id = 31;
 constexpr std::uint32_t max_limit_ms = 30'000;
+constexpr std::uint32_t max_room_mib = 16384;
 constexpr std::uint64_t whole_device = ~std::uint64_t{0};
 // verify: behind what an interrupted one has compared.
 constexpr std::uint64_t where_it_stopped = ~std::uint64_t{0};
@@ -119,6 +122,8 @@ struct request {
 
     std::optional<std::uint32_t> discard_granularity_bytes; // new_minor
     std::uint32_t limit_ms = 0;                             // check_peer; 0: ping-timeout
+    std::uint64_t snapshot_id = 0;                          // take_snapshot, end_snapshot
+    std::uint32_t room_mib = 0;                             // take_snapshot
 
     std::optional<std::uint32_t> node_id;      // set_node_id, attach
     std::optional<std::uint32_t> peer_node_id; // attach; the other commands of DRBD 9
