@@ -65,20 +65,21 @@ set(LOCKSTEP_ROOMS
     kernel/host kernel/device kernel/control
     kernel
     agent/config agent/status agent/daemon_client agent/drbdmeta agent/drbdsetup agent/drbdadm agent/drbdlinks agent/drbdmon
-    agent/monitoring agent/scrub agent/divergence
+    agent/monitoring agent/scrub agent/snapshot agent/divergence
     daemon/base/loop daemon/base/process daemon/base/log daemon/base/xml
     daemon/arbiter daemon/config daemon/placement daemon/cluster/corosync daemon/cluster/store
     daemon/services/mounts daemon/services/steps daemon/services/facts daemon/services/address
+    daemon/services/rehearsal
     daemon/fencing daemon/handlers
     daemon/pacemaker/cib daemon/pacemaker/fence_handlers daemon/pacemaker/scores daemon/pacemaker/forecast
     daemon/supervision daemon/resource daemon/core
     daemon/lockstepd/control daemon/lockstepd/engines daemon/lockstepd/health daemon/lockstepd
     daemon/cli/lockstep daemon/cli/cman daemon/cli/doctor daemon/cli/lint daemon/cli/setup daemon/cli/recipe
     daemon/cli/transfer daemon/cli/versions daemon/cli/change daemon/cli/editing daemon/cli/invitation
-    daemon/cli/disaster_recovery daemon/cli/lockstep_setup
+    daemon/cli/rehearse daemon/cli/disaster_recovery daemon/cli/lockstep_setup
     ocf conf doc/man)
 if(LOCKSTEP_CORE)
-  list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/divergence ocf doc/man)
+  list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/snapshot agent/divergence ocf doc/man)
   list(FILTER LOCKSTEP_ROOMS EXCLUDE REGEX "^daemon/(pacemaker|cli)/")
   list(APPEND LOCKSTEP_ROOMS daemon/cli/lockstep)
 endif()
@@ -107,7 +108,7 @@ add_custom_target(programs DEPENDS lockstep-engine lockstep-notify lockstep-scop
 if(NOT LOCKSTEP_CORE)
   add_dependencies(programs lockstep-fence-handler lockstep-promotion-scores lockstep-stonith lockstep-ocf-drbd
                    lockstep-forecast lockstep-exporter check_drbd drbdmon lockstep-setup lockstep-scrub lockstep-divergence
-                   lockstep-takeover manual)
+                   lockstep-snapshot lockstep-rehearse lockstep-takeover manual)
 endif()
 
 if(LOCKSTEP_TESTS)

@@ -1,9 +1,8 @@
-pkg_check_modules(FUSE3 REQUIRED IMPORTED_TARGET fuse3)
-
 lockstep_room(agent/divergence
-  SOURCES discarded_image.cpp image_mount.cpp report.cpp
-  DEPENDS agent/config agent/drbdsetup kernel/base kernel/format kernel/options kernel/state kernel/control/protocol
-  PRIVATE fmt::fmt PkgConfig::FUSE3)
+  SOURCES report.cpp
+  DEPENDS agent/config agent/drbdsetup agent/snapshot kernel/base kernel/format kernel/options kernel/state
+          kernel/control/protocol
+  PRIVATE fmt::fmt)
 
 add_executable(lockstep-divergence main.cpp)
 target_link_libraries(lockstep-divergence PRIVATE agent_divergence fmt::fmt)

@@ -9,14 +9,14 @@
 #include "agent/config/local_address.hpp"
 #include "agent/config/reader.hpp"
 #include "agent/config/resolve.hpp"
-#include "agent/divergence/image_mount.hpp"
 #include "agent/divergence/report.hpp"
 #include "agent/drbdsetup/engines.hpp"
+#include "agent/snapshot/image_mount.hpp"
 
 namespace {
 
 using namespace lockstep;
-using divergence::discarded_image;
+using snapshots::undo_image;
 
 struct arguments {
     std::string resource;
@@ -25,10 +25,6 @@ struct arguments {
     std::string image;
     bool is_partial = false;
 };
-
-std::string claims_directory() {
-    return control::runtime_directory{}.root() + "/claims";
-}
 
 divergence::host_names names_for(const std::string& resource) {
     utsname system = {};
@@ -58,7 +54,7 @@ result<int> report(const control::snapshot& state, const arguments& given) {
     }
     fmt::print("{}", divergence::describe_divergence(state, names_for(state.resource)));
     for (const control::volume_snapshot& each : state.volumes) {
-        if (const auto image = discarded_image::open(each.undo_file, claims_directory())) {
+        if (const auto image = undo_image::open(each.undo_file)) {
             fmt::print("{}", divergence::describe_undo_file(state, each, *image));
         }
     }
@@ -72,21 +68,19 @@ result<> show(const control::snapshot& state, const arguments& given) {
         return fail(fmt::format("there is no volume {}", given.volume.value_or(0)), {},
                     "select one with --volume");
     }
-    return discarded_image::open(volume->undo_file, claims_directory())
-        .and_then([&](discarded_image image) -> result<> {
-            if (!image.is_complete() && !given.is_partial) {
-                return fail("the discarded side is incomplete, because the engine has stopped "
-                            "saving blocks",
-                            volume->undo_file,
-                            "--partial shows the saved blocks among the current ones; files there "
-                            "may be damaged");
-            }
-            return image.use_disk(volume->backing_device, given.is_partial).and_then([&] {
-                return given.mount.empty()
-                           ? divergence::show_as_file(image, given.image)
-                           : divergence::mount_file_system(image, given.mount, claims_directory());
-            });
+    return undo_image::open(volume->undo_file).and_then([&](undo_image image) -> result<> {
+        if (!image.is_complete() && !given.is_partial) {
+            return fail("the discarded side is incomplete, because the engine has stopped "
+                        "saving blocks",
+                        volume->undo_file,
+                        "--partial shows the saved blocks among the current ones; files there "
+                        "may be damaged");
+        }
+        return image.use_disk(volume->backing_device, given.is_partial).and_then([&] {
+            return given.mount.empty() ? snapshots::show_as_file(image, given.image)
+                                       : snapshots::mount_file_system(image, given.mount);
         });
+    });
 }
 
 } // namespace

@@ -130,7 +130,7 @@ std::string describe_divergence(const snapshot& state, const host_names& names) 
 }
 
 std::string describe_undo_file(const snapshot& state, const volume_snapshot& volume,
-                               const discarded_image& image) {
+                               const snapshots::undo_image& image) {
     return fmt::format(
         "\nA repair at {} discarded this node's changes to volume {}; {} holds {}.\n"
         "{}:\n  lockstep divergence {} --volume {} {}--mount /mnt\nRemove the file when you no "

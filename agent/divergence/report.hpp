@@ -1,7 +1,7 @@
 // Describes how a node and its peers have diverged, and how to repair that.
 #pragma once
 
-#include "agent/divergence/discarded_image.hpp"
+#include "agent/snapshot/undo_image.hpp"
 #include "kernel/control/protocol/snapshot.hpp"
 
 namespace lockstep::divergence {
@@ -15,6 +15,6 @@ bool has_split_brain(const control::snapshot& state);
 std::string describe_divergence(const control::snapshot& state, const host_names& names);
 std::string describe_undo_file(const control::snapshot& state,
                                const control::volume_snapshot& volume,
-                               const discarded_image& image);
+                               const snapshots::undo_image& image);
 
 } // namespace lockstep::divergence

@@ -8,6 +8,7 @@
 
 #include "agent/status/forecast_json.hpp"
 #include "agent/status/mesh_json.hpp"
+#include "agent/status/rehearsal_json.hpp"
 #include "kernel/base/local_time.hpp"
 
 namespace lockstep::status {
@@ -123,6 +124,9 @@ cluster_status::resource resource_of(const json& from, const node_names& names) 
              each.value("checked", false), is("running"), is("up-to-date")});
         resource.replicas.back().unexamined = each.value("unexamined", "");
         resource.replicas.back().quorum = each.value("quorum", quorum_outlook{});
+        if (each.contains("rehearsal")) {
+            resource.replicas.back().rehearsal = each.at("rehearsal").get<passed_rehearsal>();
+        }
         resource.replicas.back().is_in_doubt = each.value("in-doubt", false);
         // A lockstepd of release 0.3.0 gives only the sentence.
         cluster_status::replica& made = resource.replicas.back();

@@ -12,6 +12,7 @@
 #include "agent/status/distant_copy.hpp"
 #include "agent/status/health.hpp"
 #include "agent/status/pacemaker_forecast.hpp"
+#include "agent/status/passed_rehearsal.hpp"
 #include "agent/status/quorum_outlook.hpp"
 #include "kernel/base/error.hpp"
 
@@ -54,6 +55,7 @@ struct cluster_status {
         std::string trouble_kind{}; // one of the words that lockstep(8) lists
         bool was_forced = false;    // its engine has just been demoted by force
         std::uint32_t id = 0;
+        std::optional<passed_rehearsal> rehearsal{};
     };
     struct record {
         std::string primary; // empty: none

@@ -1,8 +1,10 @@
 #include "agent/status/verdict.hpp"
+#include "kernel/base/local_time.hpp"
 
 #include <algorithm>
 #include <set>
 
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -67,6 +69,7 @@ private:
     std::string offline_remedy() const;
     verdict without_primary() const;
     std::string heirs() const;
+    std::string rehearsals() const;
     const voter* offline_with_current_data() const;
     std::optional<verdict> against_data() const;
     std::optional<verdict> against_votes(const voter& lost) const;
@@ -377,6 +380,22 @@ std::string judge::heirs() const {
     return fmt::format("{}", fmt::join(names, " or "));
 }
 
+std::string judge::rehearsals() const {
+    std::string all;
+    for (const replica& each : resource_.replicas) {
+        if (!is_heir(each) || !each.rehearsal) {
+            continue;
+        }
+        const passed_rehearsal& it = *each.rehearsal;
+        all += fmt::format(" A rehearsal on {} passed on {:%F at %R}", called(each.node),
+                           local_time(it.time_s));
+        all += it.is_partial ? ", without the steps that need the node itself."
+                             : fmt::format("; a failover would take about {} s.",
+                                           (it.failover_ms + 999) / 1000);
+    }
+    return all;
+}
+
 // It visits each resource once, so that a cycle in the answer of a daemon does no harm.
 std::optional<verdict> judge::against_needs() const {
     std::vector<std::string> due = resource_.needs;
@@ -427,12 +446,13 @@ verdict judge::own_survival() const {
     }
     return {
         urgency::none, takeover::automatic,
-        fmt::format("Safe: {}, {}. It would also survive the loss of any other node.",
+        fmt::format("Safe: {}, {}. It would also survive the loss of any other node.{}",
                     if_primary_died(),
                     is_pacemakers()
                         ? "Pacemaker would move it to " + called(resource_.pacemaker->successor)
                         : (resource_.successor.empty() ? heirs() : called(resource_.successor)) +
-                              " would take over by itself")};
+                              " would take over by itself",
+                    rehearsals())};
 }
 
 // The engine's sentence is the more precise one if somebody must act, or if only it knows of a

@@ -15,9 +15,9 @@ namespace {
 
 using settings::statement;
 
-constexpr std::array<std::string_view, 12> words = {
-    "promotion", "prefer",    "move-back", "on-no-quorum", "services", "score-delay",
-    "watchdog",  "placement", "exclude",   "with",         "apart",    "after"};
+constexpr std::array<std::string_view, 13> words = {
+    "promotion", "prefer",  "move-back", "on-no-quorum", "services", "score-delay", "watchdog",
+    "placement", "exclude", "with",      "apart",        "after",    "rehearse"};
 constexpr std::uint64_t score_delay_s_max = 3600;
 constexpr std::array<std::string_view, 4> sections = {"common", "resource", "fencing", "handlers"};
 
@@ -62,6 +62,47 @@ result<> take_relation(const statement& of, const std::string& resource, resourc
     return {};
 }
 
+result<> take_rehearsal_option(const statement& of, rehearsal_policy& into) {
+    constexpr std::array<std::string_view, 4> options = {"check", "check-limit", "memory",
+                                                         "processors"};
+    if (of.name() == "check") {
+        return settings::value_of(of).map([&into](const std::string& it) { into.check = it; });
+    }
+    if (of.name() == "check-limit") {
+        return settings::number_of(of, 1, 86'400).map([&into](std::uint64_t it) {
+            into.check_limit = std::chrono::seconds(it);
+        });
+    }
+    if (of.name() == "memory" || of.name() == "processors") {
+        return settings::number_of(of, 1, 1U << 24U).map([&](std::uint64_t it) {
+            (of.name() == "memory" ? into.memory_mib : into.processors) =
+                static_cast<std::uint32_t>(it);
+        });
+    }
+    return settings::unknown_word(of, options);
+}
+
+result<> take_rehearsal(const statement& of, rehearsal_policy& into) {
+    constexpr std::uint64_t day = 86'400;
+    constexpr std::array<std::pair<std::string_view, std::uint64_t>, 4> intervals = {
+        {{"daily", day}, {"weekly", 7 * day}, {"monthly", 30 * day}, {"never", 0}}};
+    const statement head{of.words, of.where, false, {}};
+    const auto seconds = one_of(head, intervals).or_else([&head](const error&) {
+        return settings::number_of(head, 10, 366 * day);
+    });
+    if (!seconds) {
+        return fail(
+            "'rehearse' is daily, weekly, monthly, never, or a number of seconds from 10 to a year",
+            of.where, "write: rehearse weekly;");
+    }
+    into.interval = std::chrono::seconds(*seconds);
+    result<> done;
+    for (const statement& each : of.block) {
+        done = done.and_then([&] { return take_rehearsal_option(each, into); });
+    }
+    return done;
+}
+
 result<> take(const statement& of, const std::string& resource, resource_policy& into) {
     constexpr std::array<std::pair<std::string_view, bool>, 2> placements = {
         {{"ordered", false}, {"spread", true}}};
@@ -89,6 +130,9 @@ result<> take(const statement& of, const std::string& resource, resource_policy&
     }
     if (of.name() == "placement") {
         return keep(one_of(of, placements), into.is_spread);
+    }
+    if (of.name() == "rehearse") {
+        return take_rehearsal(of, into.rehearsal);
     }
     if (of.name() == "prefer" || of.name() == "exclude") {
         return take_nodes(of, of.name() == "prefer" ? into.prefer : into.exclude);

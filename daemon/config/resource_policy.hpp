@@ -33,6 +33,15 @@ std::string_view name_of(promotion by);
 // Those of the sections `common` and `resource`.
 std::span<const std::string_view> policy_keywords();
 
+// rehearse weekly { check "COMMAND"; check-limit 600; memory 4096; processors 2; }
+struct rehearsal_policy {
+    std::chrono::seconds interval{}; // 0: only by command
+    std::string check{};
+    std::chrono::seconds check_limit{300};
+    std::uint32_t memory_mib = 0; // 0: half of what is available
+    std::uint32_t processors = 0; // 0: half of them
+};
+
 struct resource_policy {
     promotion by = promotion::manual;
     std::vector<std::string> prefer;  // names of nodes, the best place first
@@ -46,6 +55,7 @@ struct resource_policy {
     std::vector<std::string> apart{};
     std::vector<std::string> after{};
     services::service_declarations declared{};
+    rehearsal_policy rehearsal{};
 
     std::uint32_t rank_of(const std::string& node) const;
     bool excludes(const std::string& node) const;

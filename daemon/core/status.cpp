@@ -45,6 +45,7 @@ cluster_status::replica replica_of(const node_core& core, node_id node,
     made.was_forced = said.trouble.forced != arbiter::trouble::force::none;
     made.services = service_words.at(static_cast<std::size_t>(said.services));
     made.is_checked = outlook != health.takeovers.end() && outlook->second.is_checked;
+    made.rehearsal = outlook != health.takeovers.end() ? outlook->second.rehearsal : std::nullopt;
     made.resync_percent = said.up_to_date ? std::nullopt : value_in(health.resyncs, said.resource);
     made.quorum = value_in(health.quorums, said.resource).value_or(status::quorum_outlook{});
     made.is_in_doubt = health.doubts.contains(said.resource);

@@ -118,6 +118,7 @@ void node_probes::examine() {
     use_.services.report_all();
     examine_resources();
     takeovers_.poll();
+    rehearsals_.poll();
     const auto before = node_faults_;
     examine_node();
     use_.fencing.look_at_devices();
@@ -406,6 +407,7 @@ node_health node_probes::own_health() const {
             own.quorums[name] = std::move(quorum);
         }
     }
+    rehearsals_.add_to(own);
     for (const fencing::node_facts& each : use_.fencing.fencer().facts().nodes) {
         if (each.node != node().self) {
             own.fencing[each.name] = {each.pacemaker_devices, each.has_working_method};

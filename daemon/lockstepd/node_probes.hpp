@@ -20,6 +20,7 @@
 #include "daemon/lockstepd/health/link_probe.hpp"
 #include "daemon/lockstepd/health/network_probe.hpp"
 #include "daemon/lockstepd/health/network_watch.hpp"
+#include "daemon/lockstepd/health/rehearsal_probe.hpp"
 #include "daemon/lockstepd/health/resource_watches.hpp"
 #include "daemon/lockstepd/health/scheduling_probe.hpp"
 #include "daemon/lockstepd/health/service_probe.hpp"
@@ -89,6 +90,7 @@ private:
     const local_resources& resources_ = env_.core.resources();
     probes::pacemaker_probe pacemaker_;
     probes::takeover_probe takeovers_;
+    probes::rehearsal_probe rehearsals_{env_.loop, resources_, pacemaker_, env_.store.path()};
     probes::service_probe services_{env_.loop, resources_, pacemaker_, env_.store.path(),
                                     [this] { publish(); }};
     std::set<std::uint32_t> fencing_digests_; // of the forecasts of all members

@@ -6,6 +6,7 @@
 
 #include "agent/status/forecast_json.hpp"
 #include "agent/status/mesh_json.hpp"
+#include "agent/status/rehearsal_json.hpp"
 #include "daemon/base/log/log.hpp"
 
 namespace lockstep::daemon {
@@ -47,6 +48,9 @@ json replica_of(const cluster_status::replica& each) {
                         {"forced", each.was_forced}};
     if (each.primary) {
         entry["unexamined"] = each.unexamined;
+    }
+    if (each.rehearsal) {
+        entry["rehearsal"] = *each.rehearsal;
     }
     if (each.resync_percent) {
         entry["resync-percent"] = *each.resync_percent;

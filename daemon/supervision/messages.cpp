@@ -6,6 +6,7 @@
 
 #include "agent/status/forecast_json.hpp"
 #include "agent/status/mesh_json.hpp"
+#include "agent/status/rehearsal_json.hpp"
 #include "daemon/arbiter/codec.hpp"
 #include "kernel/base/crc32c.hpp"
 
@@ -110,6 +111,9 @@ static void to_json(json& to, const takeover_outlook& from) {
     if (from.pacemaker) {
         to["pacemaker"] = *from.pacemaker;
     }
+    if (from.rehearsal) {
+        to["rehearsal"] = *from.rehearsal;
+    }
 }
 
 static void from_json(const json& from, takeover_outlook& to) {
@@ -117,6 +121,9 @@ static void from_json(const json& from, takeover_outlook& to) {
           from.at("is_checked").get<bool>()};
     if (from.contains("pacemaker")) {
         to.pacemaker = from.at("pacemaker").get<status::pacemaker_forecast>();
+    }
+    if (from.contains("rehearsal")) {
+        to.rehearsal = from.at("rehearsal").get<status::passed_rehearsal>();
     }
 }
 

@@ -14,6 +14,7 @@
 
 #include "agent/status/distant_copy.hpp"
 #include "agent/status/pacemaker_forecast.hpp"
+#include "agent/status/passed_rehearsal.hpp"
 #include "agent/status/quorum_outlook.hpp"
 #include "daemon/arbiter/resource_ports.hpp"
 #include "daemon/supervision/service_doubt.hpp"
@@ -68,6 +69,7 @@ struct takeover_outlook {
     bool protects = false;
     bool is_checked = false; // the node has checked that it could start the services
     std::optional<status::pacemaker_forecast> pacemaker{};
+    std::optional<status::passed_rehearsal> rehearsal{};
 
     bool operator==(const takeover_outlook&) const = default;
 };

@@ -1,5 +1,6 @@
 """Shows the main job on an embedded cluster, step by step; with `pacemaker`, as that does it; with `pair`,
-the device alone; with `three`, on three nodes; with `cluster`, several related services."""
+the device alone; with `three`, on three nodes; with `cluster`, several related services; with `rehearsal`,
+a standby that finds out that it is broken."""
 
 import argparse
 import os
@@ -14,6 +15,7 @@ from demo_cluster import ClusterStory
 from demo_failover import FailoverStory
 from demo_pacemaker import PacemakerStory
 from demo_pair import PairStory
+from demo_rehearsal import RehearsalStory
 from demo_steps import Steps
 from demo_three import ThreeStory
 
@@ -73,28 +75,36 @@ def report(steps, tap):
     print("ok", flush=True)
 
 
+def tell(story, steps, tap):
+    try:
+        story.tell(steps)
+    except (Failed, subprocess.TimeoutExpired) as failure:
+        story.tell_what_is_known()
+        raise Failed(str(failure)) from failure
+    report(steps, tap)
+
+
 def demo():
     parser = argparse.ArgumentParser(prog="demo", description=__doc__)
     parser.add_argument("stage", help="a tree as `cmake --install` with DESTDIR makes it")
-    parser.add_argument("what", nargs="?", choices=list(STORIES), default="failover")
+    parser.add_argument("what", nargs="?", choices=[*STORIES, "rehearsal"], default="failover")
     parser.add_argument("--keep", action="store_true", help="leave the nodes running")
     parser.add_argument("--end", action="store_true", help="take away what --keep left running")
     parser.add_argument("--tap", action="store_true", help="name what was proven as TAP does")
     parser.add_argument("--name", default="demo", help="of the cluster; those with different names can run at once")
     options = parser.parse_intermixed_args()
     steps = Steps()
+    if options.what == "rehearsal":
+        with RehearsalStory(options.name, options.stage) as story:
+            tell(story, steps, options.tap)
+        return 0
     story = STORIES[options.what](options.name, options.stage)
     kept = end_kept(story.cluster.directory)
     if options.end:
         print("the nodes are gone" if kept else "no nodes were kept")
         return 0
     with story:
-        try:
-            story.tell(steps)
-        except (Failed, subprocess.TimeoutExpired) as failure:
-            story.tell_what_is_known()
-            raise Failed(str(failure)) from failure
-        report(steps, options.tap)
+        tell(story, steps, options.tap)
         if options.keep:
             keep(story)
     return 0

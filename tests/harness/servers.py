@@ -33,7 +33,7 @@ DISK_BYTES = 400 << 20
 PACKAGES = """systemd dbus e2fsprogs xfsprogs mount iproute2 iputils-arping kmod procps psmisc python3 locales
     corosync corosync-qdevice corosync-qnetd pacemaker pacemaker-cli-utils crmsh resource-agents
     postgresql mariadb-server samba smbclient tgt libiscsi-bin openssh-server firewalld systemd-container restic
-    ?name(^libfmt[0-9]+$) ?name(^liburing[0-9]+$) ?name(^libmicrohttpd[0-9]+t*[0-9]*$)""".split()
+    ?name(^libfmt[0-9]+$) ?name(^liburing[0-9]+$) ?name(^libfuse3-[0-9]+$) ?name(^libmicrohttpd[0-9]+t*[0-9]*$)""".split()
 DISABLED = """corosync corosync-qdevice corosync-qnetd pacemaker postgresql mariadb smbd nmbd samba-ad-dc tgt ssh firewalld
     e2scrub_reap.service e2scrub_all.timer apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer fstrim.timer""".split()
 

@@ -106,7 +106,11 @@ tl::unexpected<error> not_started(int code, std::string what, std::string name =
 std::string helper_program(const std::string& name) {
     std::error_code ignored; // the start then fails, and names the path
     const auto self = std::filesystem::read_symlink("/proc/self/exe", ignored);
-    return self.parent_path().parent_path() / "lib/lockstep" / name;
+    const auto directory = self.parent_path();
+    return (directory.string().ends_with("/lib/lockstep")
+                ? directory
+                : directory.parent_path() / "lib/lockstep") /
+           name;
 }
 
 bool is_shortage(int errno_value) {

@@ -18,6 +18,7 @@ void group_commands(CLI::App& program) {
         {"Move and control services",
          {"promote", "demote", "evict", "rebalance", "restart", "hold", "maintenance", "release"}},
         {"Maintain a node", {"drain", "standby", "online", "leave"}},
+        {"Back up and test", {"snapshot", "rehearse"}},
         {"Repair", {"force-majority", "fence", "scrub", "divergence", "takeover", "rollback"}},
         {"Set up and configure",
          {"reload", "setup", "join", "add", "apply", "versions", "certificates", "from-cman"}},

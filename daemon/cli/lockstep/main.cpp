@@ -6,6 +6,7 @@
 #include <cstdio>
 #include <filesystem>
 #include <iterator>
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -202,16 +203,17 @@ CLI::App* add_drain(CLI::App& program, daemon::drain_options& into) {
 } // namespace
 
 // What needs more libraries than the engines' handlers should wait for is a program of its own.
-int run_setup(const CLI::App& command) {
+int run_setup(const CLI::App& command, std::span<char*> arguments) {
     std::error_code code;
     const auto here = std::filesystem::read_symlink("/proc/self/exe", code);
     const std::string& name = command.get_name();
-    const std::string program = here.parent_path().parent_path() / "lib/lockstep" /
-                                (name == "scrub" || name == "divergence"    ? "lockstep-" + name
-                                 : name == "takeover" || name == "rollback" ? "lockstep-takeover"
-                                                                            : "lockstep-setup");
-    std::vector<std::string> words = command.remaining();
-    words.insert(words.begin(), {program, command.get_name()});
+    const std::string program =
+        here.parent_path().parent_path() / "lib/lockstep" /
+        (name == "scrub" || name == "divergence" || name == "snapshot" ? "lockstep-" + name
+         : name == "takeover" || name == "rollback"                    ? "lockstep-takeover"
+                                                                       : "lockstep-setup");
+    std::vector<std::string> words(std::ranges::find(arguments, name), arguments.end());
+    words.insert(words.begin(), program);
     std::vector<char*> given;
     std::transform(words.begin(), words.end(), std::back_inserter(given),
                    [](std::string& each) { return each.data(); });
@@ -338,6 +340,8 @@ int main(int argc, char** argv) try {
                     "describes a split brain, and shows the data that its repair discarded"),
           std::pair("takeover", "makes a distant copy Primary after the loss of the other site"),
           std::pair("rollback", "returns a sync target to its last consistent state"),
+          std::pair("snapshot", "runs a command in a snapshot of this node's replica"),
+          std::pair("rehearse", "tries the start of a service on a private copy of a standby"),
           std::pair("from-cman", "converts a cluster.conf")}) {
         CLI::App* const made = program.add_subcommand(name, about);
         made->set_help_flag();
@@ -347,7 +351,8 @@ int main(int argc, char** argv) try {
     daemon::handler_commands handlers(program);
     daemon::group_commands(program);
     try {
-        program.parse(argc, argv);
+        // CLI11 would take the words after the -- of a snapshot for its own.
+        program.parse(argc > 2 && argv[1] == std::string_view("snapshot") ? 2 : argc, argv);
     } catch (const CLI::ParseError& wrong) {
         return daemon::report_usage(program, wrong);
     }
@@ -356,7 +361,7 @@ int main(int argc, char** argv) try {
             setup->get_name() == "replicas") {
             daemon::leave_replicated_directory();
         }
-        return run_setup(*setup);
+        return run_setup(*setup, {argv + 1, argv + argc});
     }
     if (!what.node.empty() && (what.what == verb::standby || what.what == verb::online)) {
         what.what = what.what == verb::standby ? verb::node_standby : verb::node_online;

@@ -12,13 +12,13 @@ lockstep_program(lockstep-setup
           commands/corosync_steps.cpp commands/device_command.cpp commands/fencing_command.cpp
           commands/change_command.cpp commands/cluster_survey.cpp commands/grow_command.cpp commands/replica_plan.cpp
           commands/replicas_command.cpp commands/report_command.cpp commands/retire_command.cpp
-          commands/shutdown_command.cpp
+          commands/freeze_command.cpp commands/rehearse_command.cpp commands/shutdown_command.cpp
           joining/admission.cpp joining/certificate_plan.cpp joining/invite_command.cpp joining/join_command.cpp
           joining/setup_invitations.cpp
           transaction/action_table.cpp transaction/cluster_link.cpp transaction/driver.cpp transaction/journal_store.cpp
           transaction/interrupt.cpp transaction/json_fields.cpp transaction/session.cpp transaction/supervisor.cpp
   DEPENDS agent/drbdadm agent/drbdmon daemon/cli/change daemon/cli/cman daemon/cli/doctor daemon/cli/editing
           daemon/cli/invitation daemon/cli/recipe daemon/cli/setup daemon/cli/transfer daemon/cli/versions
-          daemon/cluster/store daemon/fencing daemon/handlers daemon/cli/lint daemon/services/facts
+          daemon/cluster/store daemon/fencing daemon/handlers daemon/cli/lint daemon/services/facts daemon/services/rehearsal
   LIBRARIES nlohmann_json::nlohmann_json CLI11::CLI11)
 install(TARGETS lockstep-setup RUNTIME DESTINATION lib/lockstep)

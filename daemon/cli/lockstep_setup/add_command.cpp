@@ -159,6 +159,10 @@ private:
                                     load_into_pacemaker{fmt::format("/etc/drbd.d/{}.crm", ids[0]),
                                                         plan_.crm_text}),
                        in_driver("Remove the service from Pacemaker", remove_from_pacemaker{ids})});
+            if (plan_.rehearses) {
+                made_.add(edit("Apply the schedule of its rehearsals",
+                               {{setup_files().lockstep, plan_.settings_text}}));
+            }
             return;
         }
         std::map<std::string, std::string> contents = {

@@ -338,6 +338,8 @@ private:
         }
         made_.warnings = differences_from(host_, replicas);
         made_.surveys = replicas;
+        made_.rehearses =
+            std::ranges::none_of(all, [](const auto& each) { return each.second.is_of_0_3; });
         return problems_in(replicas).and_then([&] {
             return check_releases(all, names_differ || made_.service.declared !=
                                                            services::service_declarations{});
@@ -429,16 +431,19 @@ private:
                             "load one as doc/pacemaker.md shows, or give --disk");
             }
             made_.clone = clone() != nullptr ? clone()->id : "ms_" + how_.resource;
-            return recipe::crm_text(made_.service, how_.resource, made_.clone)
-                .map([this](const std::string& text) {
-                    made_.crm_text =
-                        (clone() != nullptr ? "" : setup::pacemaker_text(made_.replicas)) + text;
-                });
+            const auto text = recipe::crm_text(made_.service, how_.resource, made_.clone);
+            if (!text) {
+                return tl::unexpected(text.error());
+            }
+            made_.crm_text =
+                (clone() != nullptr ? "" : setup::pacemaker_text(made_.replicas)) + *text;
         }
         const std::string settings = here_.file(files_.lockstep).value_or("");
-        return (made_.is_configured ? settings
-                                    : recipe::with_services(settings, files_.lockstep,
-                                                            made_.service, how_.resource))
+        const recipe::additions wanted{is_for_pacemaker_ ? "" : made_.service.services_text,
+                                       made_.rehearses};
+        return (made_.is_configured
+                    ? settings
+                    : recipe::with_statements(settings, files_.lockstep, how_.resource, wanted))
             .map([this](const std::string& text) { made_.settings_text = text; });
     }
 
@@ -498,6 +503,10 @@ std::string add_plan::text() const {
         (is_for_pacemaker() ? "\nLoad into Pacemaker:\n" + quoted_block(crm_text)
                             : "\nAdd to the resource in lockstep.conf, and apply that:\n" +
                                   quoted_block(settings::mask_secrets(service.services_text).text));
+    made +=
+        rehearses
+            ? "\nRehearse the service weekly on its standby, unless lockstep.conf has a schedule.\n"
+            : "";
     for (const auto& [node, survey] : surveys) {
         made +=
             survey.earlier.active.empty() ? ""

@@ -28,11 +28,12 @@ struct add_plan {
     node_task preparation;
     setup::answers replicas;    // only with a disk
     std::string resource_text;  // empty: drbd.conf has the resource
-    std::string settings_text;  // the whole new lockstep.conf; empty under Pacemaker
+    std::string settings_text;  // the whole new lockstep.conf
     std::string crm_text;       // empty under lockstepd
     bool needs_record = false;  // of a new resource; doctor insists on it
     bool is_configured = false; // the manager has the service already, so its data are in place
     bool uses_copy = false;
+    bool rehearses = false; // all nodes know that statement
     std::vector<std::string> warnings;
     std::string clone;            // under Pacemaker
     bool has_file_system = false; // this node's disk

@@ -27,6 +27,8 @@
 #include "daemon/cli/lockstep_setup/apply_command.hpp"
 #include "daemon/cli/lockstep_setup/apply_here.hpp"
 #include "daemon/cli/lockstep_setup/changing_commands.hpp"
+#include "daemon/cli/lockstep_setup/commands/freeze_command.hpp"
+#include "daemon/cli/lockstep_setup/commands/rehearse_command.hpp"
 #include "daemon/cli/lockstep_setup/commands/report_command.hpp"
 #include "daemon/cli/lockstep_setup/new_addresses.hpp"
 #include "daemon/cli/lockstep_setup/node_tasks.hpp"
@@ -113,6 +115,18 @@ int run_certificates(const setup::certificate_order& order) {
                                setup::install_command(order.directory, each, name_of_this_host())));
     }
     return 0;
+}
+
+// --- rehearse ---
+
+void add_rehearse(CLI::App& program, daemon::rehearse_options& into) {
+    CLI::App* const made = program.add_subcommand(
+        "rehearse", "tries the start of a service on a private copy of a standby");
+    made->add_option("RESOURCE", into.resource, "its name")->required();
+    made->add_option("--node", into.node, "the standby; by default this node, or the first one");
+    made->add_option("--check", into.check, "a shell command that must succeed in the copy");
+    made->add_flag("--last", into.shows_last, "only shows the last report")->excludes("--check");
+    made->add_flag("--json", into.as_json, "for programs");
 }
 
 // --- doctor ---
@@ -255,6 +269,7 @@ int main(int argc, char** argv) {
     conversion_options converted;
     setup::certificate_order ordered;
     apply_arguments applied;
+    daemon::rehearse_options rehearsed;
     CLI::App program("lockstep-setup: the set-up of a cluster", "lockstep");
     program.set_version_flag("--version", LOCKSTEP_VERSION);
     program.require_subcommand(1);
@@ -262,6 +277,14 @@ int main(int argc, char** argv) {
     program.add_subcommand("report", "writes an archive for a bug report")
         ->callback([&] { chosen = [&report_file] { return daemon::write_report(report_file); }; })
         ->add_option("FILE", report_file, "by default lockstep-report-TIME.tar.gz");
+    program.add_subcommand("freeze", "for lockstep snapshot")
+        ->group("")
+        ->callback([&] {
+            chosen = [&rehearsed] { return daemon::freeze_until_end_of_input(rehearsed.resource); };
+        })
+        ->add_option("RESOURCE", rehearsed.resource)
+        ->required();
+    add_rehearse(program, rehearsed);
     add_versions(program, applied);
     add_certificates(program, ordered);
     add_doctor(program, examined);
@@ -274,6 +297,9 @@ int main(int argc, char** argv) {
     }
     if (program.got_subcommand("apply-here") || program.got_subcommand("versions")) {
         return run_apply(program, applied);
+    }
+    if (program.got_subcommand("rehearse")) {
+        return daemon::rehearse(rehearsed);
     }
     if (program.got_subcommand("certificates")) {
         return run_certificates(ordered);

@@ -102,8 +102,8 @@ std::map<std::string, std::string> node_files(const recipe& what, const std::str
 }
 
 // Braces may also stand in comments and quotes, so the parser judges each candidate.
-result<std::string> with_services(const std::string& bytes, const std::string& file,
-                                  const recipe& what, const std::string& resource) {
+result<std::string> with_statements(const std::string& bytes, const std::string& file,
+                                    const std::string& resource, const additions& wanted) {
     // Line feeds that are added to lines with CR alone would turn those into one line.
     const std::string settings = plain_text(bytes, file).value_or(bytes);
     const auto document = settings::parse_document(settings, file);
@@ -111,18 +111,28 @@ result<std::string> with_services(const std::string& bytes, const std::string& f
         return tl::unexpected(document.error());
     }
     const statement* const section = section_in(*document, resource);
+    const auto lacks = [section](std::string_view name) {
+        return section == nullptr || !has(*section, name);
+    };
+    const bool has_common_schedule = std::ranges::any_of(*document, [](const statement& each) {
+        return each.name() == "common" && has(each, "rehearse");
+    });
     const std::string added =
-        (section != nullptr && has(*section, "promotion") ? "" : "    promotion self;\n") +
-        indented(what.services_text);
-    if (section == nullptr) {
-        return fmt::format("{}\nresource {} {{\n{}}}\n", settings, resource, added);
+        std::string(!wanted.services.empty() && lacks("promotion") ? "    promotion self;\n" : "") +
+        (wanted.rehearses && lacks("rehearse") && !has_common_schedule ? "    rehearse weekly;\n"
+                                                                       : "") +
+        indented(wanted.services);
+    if (added.empty() || section == nullptr) {
+        return added.empty() ? bytes
+                             : fmt::format("{}\nresource {} {{\n{}}}\n", settings, resource, added);
     }
+    const std::string_view last = wanted.services.empty() ? "rehearse" : "services";
     for (std::size_t at = 0; (at = settings.find('}', at)) != std::string::npos; ++at) {
         const std::string text = settings.substr(0, at) + (settings[at - 1] == '\n' ? "" : "\n") +
                                  added + settings.substr(at);
         const auto then = settings::parse_document(text, file);
         const statement* const changed = then ? section_in(*then, resource) : nullptr;
-        if (changed != nullptr && has(*changed, "services") && !has(*section, "services")) {
+        if (changed != nullptr && has(*changed, last) && lacks(last)) {
             return text;
         }
     }

@@ -15,10 +15,15 @@ std::string links_file_of(const std::string& resource);
 std::map<std::string, std::string> node_files(const recipe& what, const std::string& resource,
                                               bool is_for_pacemaker);
 
-// lockstep.conf with the services in the section of the resource, which is added if it is missing.
-// All other text stays as it is.
-result<std::string> with_services(const std::string& bytes, const std::string& file,
-                                  const recipe& what, const std::string& resource);
+struct additions {
+    std::string services;   // the block; empty under Pacemaker
+    bool rehearses = false; // weekly, unless the file has a schedule for the resource
+};
+
+// lockstep.conf with these in the section of the resource, which is added if it is missing. All
+// other text stays as it is.
+result<std::string> with_statements(const std::string& bytes, const std::string& file,
+                                    const std::string& resource, const additions& wanted);
 
 // With steps `address` that name no interface, for nodes that name it differently.
 recipe without_interface(recipe what, const std::string& resource);

@@ -164,6 +164,13 @@ result<> answer(const question& asked, const std::string& directory) {
             for (const cib::resource& each : forecast::members_of(seen.configuration, resource)) {
                 nlohmann::json member = {
                     {"id", each.id}, {"agent", each.agent}, {"meta", each.meta}};
+                const auto start =
+                    std::ranges::find(each.operations, "start", &cib::operation::name);
+                const cib::values& defaults = seen.configuration.operation_defaults;
+                member["start-timeout"] = start != each.operations.end() && !start->timeout.empty()
+                                              ? start->timeout
+                                          : defaults.contains("timeout") ? defaults.at("timeout")
+                                                                         : "";
                 if (each.has_plain_parameters) {
                     member["parameters"] = each.parameters;
                 }

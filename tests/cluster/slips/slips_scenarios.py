@@ -17,7 +17,7 @@ from harness.resources import peer_devices, status
 from harness.runner import main, run_scenarios
 from harness.servers import SERVICE_ADDRESS, server_cluster
 
-from slip_services import SERVICES, Slip
+from harness.real_services import SERVICES, Slip
 
 # A verdict counts once it has stood for so long, because the probes need a moment to notice a change.
 SETTLED_S = 4 * SLOWNESS

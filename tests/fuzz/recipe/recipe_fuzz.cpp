@@ -17,7 +17,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         }
     }
     const auto plain = recipe::parse_recipe("services { mount /a /b c; }\n", "f", "a").value();
-    if (const auto changed = recipe::with_services(text, "g", plain, "a");
+    if (const auto changed = recipe::with_statements(text, "g", "a", {plain.services_text, true});
         changed && !settings::parse_document(*changed, "g")) {
         std::abort();
     }

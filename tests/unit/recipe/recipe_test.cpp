@@ -58,7 +58,7 @@ void each_shipped_recipe_serves_both_managers(void**) {
     int count = 0;
     for (const auto& file : std::filesystem::directory_iterator(RECIPES)) {
         const recipe::recipe read = filled_in(file.path());
-        contains(recipe::with_services("", "g", read, "a").value(),
+        contains(recipe::with_statements("", "g", "a", {read.services_text}).value(),
                  "        address fd00::1/64 eth0;");
         contains(recipe::crm_text(read, "a", "ms").value(),
                  "primitive a-3-service ocf:lockstep:service");
@@ -145,7 +145,8 @@ void any_line_ends_will_do(void**) {
         read_here("# a\rdisable nginx php8.2-fpm a.socket;\rservices { mount /a /b c; }\r").value();
     assert_true(made.disabled ==
                 (std::vector<std::string>{"nginx.service", "php8.2-fpm.service", "a.socket"}));
-    const std::string both = recipe::with_services("# a\rresource b { }\r", "g", made, "a").value();
+    const std::string both =
+        recipe::with_statements("# a\rresource b { }\r", "g", "a", {made.services_text}).value();
     assert_int_equal(settings::parse_document(both, "g")->size(), 2);
 }
 
@@ -187,7 +188,7 @@ void a_unit_must_not_start_before_its_links(void**) {
 void the_services_go_into_the_section_and_all_else_stays(void**) {
     const auto read = recipe::parse_recipe(mount_only, "f", "a").value();
     const auto changed = [&read](const char* text) {
-        return recipe::with_services(text, "g", read, "a").value_or("refused");
+        return recipe::with_statements(text, "g", "a", {read.services_text}).value_or("refused");
     };
     assert_string_equal(
         changed("resource b { }\nresource a { # }\n    promotion self;\n}\n").c_str(),

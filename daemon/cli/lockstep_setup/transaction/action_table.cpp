@@ -16,6 +16,8 @@
 #include "daemon/cli/lockstep_setup/actions/resource_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/service_files.hpp"
 #include "daemon/cli/lockstep_setup/actions/service_wait.hpp"
+#include "daemon/cli/lockstep_setup/commands/freeze_command.hpp"
+#include "daemon/cli/lockstep_setup/commands/rehearse_command.hpp"
 #include "daemon/cli/lockstep_setup/commands/report_command.hpp"
 #include "daemon/cli/lockstep_setup/commands/shutdown_command.hpp"
 #include "daemon/cli/lockstep_setup/joining/admission.hpp"
@@ -60,10 +62,11 @@ using driver_actions =
 using node_actions =
     table<run_commands, put_files, unprepare_node, remove_service_files, enlarge_disks,
           create_metadata, drop_replica, add_bitmap_slots, grow_file_systems, mark_shutdown,
-          power_off, discard_local_copy, switch_files, start_replica, install_device_keys>;
+          power_off, discard_local_copy, switch_files, start_replica, install_device_keys,
+          freeze_file_systems, thaw_file_systems, start_rehearsal>;
 using node_queries = table<read_journal, read_node, read_disks, read_engine, read_service,
                            read_files, read_certificates, read_report, read_free_space, survey_node,
-                           read_findings, try_files, try_device, read_power_state>;
+                           read_findings, try_files, try_device, read_power_state, read_rehearsals>;
 
 // A node that has just returned, or whose driver has died, may still be installing a version.
 result<> await_chosen_version(const apply_here_options& how) {

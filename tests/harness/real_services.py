@@ -1,4 +1,4 @@
-"""The services of slips_scenarios.py: the settings that they may have had for years, the slips that are made
+"""Real servers for the nodes of servers.py: the settings that they may have had for years, the slips that are made
 after `lockstep add`, and their clients.
 
 A setting is a script for each server. A slip is a script for the Primary, with the script that repairs it.
@@ -173,7 +173,7 @@ class Notes(Service):
     }
 
     def install(self, node):
-        node.write("/usr/local/bin/notes", Path(__file__).with_name("notes_server.py").read_text(encoding="utf-8"))
+        node.write("/usr/local/bin/notes", (Path(__file__).parent / "programs/notes_server.py").read_text(encoding="utf-8"))
         node.write("/etc/notes/notes.conf", "directory=/var/lib/notes\nkeep-open=no\naddress=0.0.0.0\n")
         node.write("/etc/systemd/system/notes.service", "[Unit]\nStartLimitIntervalSec=0\n[Service]\nType=notify\n"
                    "ExecStart=python3 /usr/local/bin/notes\n[Install]\nWantedBy=multi-user.target\n")

@@ -1,4 +1,4 @@
-#include "agent/divergence/discarded_image.hpp"
+#include "agent/snapshot/undo_image.hpp"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -7,15 +7,17 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <sys/mman.h>
+#include <sys/statvfs.h>
 #include <vector>
 
-namespace lockstep::divergence {
+#include "kernel/control/protocol/runtime_directory.hpp"
+
+namespace lockstep::snapshots {
 
 namespace {
 
 using format::undo_block_bytes;
-
-constexpr std::uint64_t written_blocks_max = std::uint64_t{1024} * format::undo_blocks_per_mib;
 
 struct alignas(undo_block_bytes) aligned_block {
     std::array<std::byte, undo_block_bytes> bytes;
@@ -28,9 +30,20 @@ std::size_t read_at(const owned_fd& file, std::uint64_t offset, byte_span into) 
 
 } // namespace
 
-result<discarded_image> discarded_image::open(const std::string& undo_file,
-                                              const std::string& claims_directory) {
-    discarded_image made;
+std::string claims_directory() {
+    return control::runtime_directory{}.root() + "/claims";
+}
+
+result<undo_image> undo_image::open(const std::string& undo_file) {
+    undo_image made;
+    void* const shared = ::mmap(nullptr, sizeof(std::atomic<bool>), PROT_READ | PROT_WRITE,
+                                MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (shared == MAP_FAILED) {
+        return fail_errno(errno, "cannot map memory");
+    }
+    made.has_refused_.reset(new (shared) std::atomic<bool>(false),
+                            [](std::atomic<bool>* flag) { ::munmap(flag, sizeof *flag); });
+    made.writes_.reset(::memfd_create("writes", MFD_CLOEXEC));
     made.file_.reset(::open(undo_file.c_str(), O_RDONLY | O_CLOEXEC));
     if (!made.file_.valid()) {
         return fail_errno(errno, "cannot open the undo file", undo_file,
@@ -48,12 +61,12 @@ result<discarded_image> discarded_image::open(const std::string& undo_file,
     }
     made.header_ = *header;
     made.claim_.reset(
-        ::open((claims_directory + "/" + format::undo_claim(header->id) + ".lock").c_str(),
+        ::open((claims_directory() + "/" + format::undo_claim(header->id) + ".lock").c_str(),
                O_RDONLY | O_CLOEXEC));
     return made;
 }
 
-result<> discarded_image::use_disk(const std::string& path, bool allows_newer) {
+result<> undo_image::use_disk(const std::string& path, bool allows_newer) {
     allows_newer_ = allows_newer;
     disk_.reset(::open(path.c_str(), O_RDONLY | O_DIRECT | O_CLOEXEC));
     if (!disk_.valid()) {
@@ -63,7 +76,21 @@ result<> discarded_image::use_disk(const std::string& path, bool allows_newer) {
     return {};
 }
 
-std::uint64_t discarded_image::saved_blocks() const {
+// The file shares its file system with the undo file, which may take half of the free space.
+void undo_image::keep_writes_in(owned_fd file, std::uint32_t room_mib) {
+    writes_ = std::move(file);
+    written_blocks_max_ = std::uint64_t{room_mib} * format::undo_blocks_per_mib;
+    if (struct statvfs space = {}; ::fstatvfs(writes_.get(), &space) == 0) {
+        written_blocks_max_ = std::min<std::uint64_t>(
+            written_blocks_max_, space.f_bavail * space.f_frsize / 4 / undo_block_bytes);
+    }
+}
+
+std::vector<int> undo_image::descriptors() const {
+    return {file_.get(), claim_.get(), disk_.get(), writes_.get(), held_.get()};
+}
+
+std::uint64_t undo_image::saved_blocks() const {
     struct stat status = {};
     ::fstat(file_.get(), &status);
     const auto bytes = std::max<std::uint64_t>(static_cast<std::uint64_t>(status.st_size),
@@ -71,11 +98,11 @@ std::uint64_t discarded_image::saved_blocks() const {
     return (bytes - format::undo_header_bytes) / format::undo_record_bytes;
 }
 
-bool discarded_image::is_complete() const {
+bool undo_image::is_complete() const {
     return ::flock(claim_.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
 }
 
-void discarded_image::index_new_records() {
+void undo_image::index_new_records() {
     format::undo_record record{};
     while (read_at(file_, indexed_bytes_, record) == record.size()) {
         const auto number = format::decode_undo_record(record);
@@ -89,7 +116,7 @@ void discarded_image::index_new_records() {
 
 // The disk is read first. If the engine has overwritten a block by then, it has saved that block or
 // released its claim before.
-bool discarded_image::read_blocks(std::uint64_t first, byte_span into) {
+bool undo_image::read_blocks(std::uint64_t first, byte_span into) {
     const std::uint64_t offset = first * undo_block_bytes;
     const bool was_read = read_at(disk_, offset, into) >=
                           std::min<std::uint64_t>(into.size(), header_.device_bytes - offset);
@@ -100,7 +127,9 @@ bool discarded_image::read_blocks(std::uint64_t first, byte_span into) {
     for (std::uint64_t number = first; !into.empty();
          ++number, into = into.subspan(undo_block_bytes)) {
         if (const auto own = written_.find(number); own != written_.end()) {
-            std::ranges::copy(own->second, into.begin());
+            if (read_at(writes_, own->second, into.first(undo_block_bytes)) != undo_block_bytes) {
+                return false;
+            }
         } else if (const auto saved = offsets_.find(number);
                    saved != offsets_.end()
                        ? read_at(file_, saved->second, into.first(undo_block_bytes)) !=
@@ -112,33 +141,44 @@ bool discarded_image::read_blocks(std::uint64_t first, byte_span into) {
     return true;
 }
 
-bool discarded_image::read(std::uint64_t offset, byte_span into) {
+bool undo_image::read(std::uint64_t offset, byte_span into) {
     const std::size_t skipped = offset % undo_block_bytes;
     std::vector<aligned_block> blocks((skipped + into.size() + undo_block_bytes - 1) /
                                       undo_block_bytes);
     const byte_span bytes = std::as_writable_bytes(std::span(blocks));
     if (!read_blocks(offset / undo_block_bytes, bytes)) {
+        *has_refused_ = true;
         return false;
     }
     std::ranges::copy(bytes.subspan(skipped, into.size()), into.begin());
     return true;
 }
 
-bool discarded_image::write(std::uint64_t offset, const_byte_span from) {
+bool undo_image::write_block(std::uint64_t number, const_byte_span from) {
+    if (!written_.contains(number) && written_.size() >= written_blocks_max_) {
+        return false;
+    }
+    const auto place = written_.try_emplace(number, written_.size() * undo_block_bytes).first;
+    return ::pwrite(writes_.get(), from.data(), from.size(), static_cast<off_t>(place->second)) ==
+           std::ssize(from);
+}
+
+bool undo_image::write(std::uint64_t offset, const_byte_span from) {
     while (!from.empty()) {
         const std::size_t skipped = offset % undo_block_bytes;
         const std::size_t count = std::min(from.size(), undo_block_bytes - skipped);
         aligned_block merged{};
-        if (written_.size() >= written_blocks_max ||
-            (count != undo_block_bytes && !read_blocks(offset / undo_block_bytes, merged.bytes))) {
+        const bool has_rest =
+            count == undo_block_bytes || read_blocks(offset / undo_block_bytes, merged.bytes);
+        std::ranges::copy(from.first(count), &merged.bytes.at(skipped));
+        if (!has_rest || !write_block(offset / undo_block_bytes, merged.bytes)) {
+            *has_refused_ = true;
             return false;
         }
-        std::ranges::copy(from.first(count), &merged.bytes.at(skipped));
-        written_[offset / undo_block_bytes] = merged.bytes;
         offset += count;
         from = from.subspan(count);
     }
     return true;
 }
 
-} // namespace lockstep::divergence
+} // namespace lockstep::snapshots

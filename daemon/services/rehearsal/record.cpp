@@ -1,0 +1,99 @@
+#include "daemon/services/rehearsal/record.hpp"
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <sstream>
+
+#include "kernel/base/file_replacement.hpp"
+#include "kernel/base/text_file.hpp"
+
+namespace lockstep::rehearsal {
+
+namespace {
+
+std::string directory_in(const std::string& state_directory) {
+    return state_directory + "/rehearsals";
+}
+
+std::string file_of(const std::string& state_directory, const std::string& resource) {
+    return directory_in(state_directory) + "/" + resource + ".json";
+}
+
+bool names_a_cause(std::string line) {
+    constexpr std::array words = {"error",   "fatal",     "denied",       "cannot",  "can't",
+                                  "invalid", "could not", "no such file", "must not"};
+    std::ranges::transform(line, line.begin(), [](unsigned char each) {
+        return static_cast<char>(std::tolower(each));
+    });
+    return std::ranges::any_of(words,
+                               [&line](const char* each) { return line.find(each) != line.npos; });
+}
+
+} // namespace
+
+std::string outcome::cause() const {
+    constexpr std::size_t line_bytes_max = 300;
+    std::istringstream lines(log);
+    for (std::string line; std::getline(lines, line);) {
+        // A script announces the server's own lines by one that ends with a colon.
+        if (names_a_cause(line) && line.find_last_not_of(": ") + 1 == line.size()) {
+            return problem + "; its log says: " + line.substr(0, line_bytes_max);
+        }
+    }
+    return problem;
+}
+
+bool record::is_due(std::chrono::seconds interval, std::int64_t now_s) const {
+    const auto pause = last.has_passed() && obstacle.empty()
+                           ? interval
+                           : std::min<std::chrono::seconds>(interval, std::chrono::hours(1));
+    const std::int64_t then_s = attempt_ms / 1000;
+    return now_s >= then_s + pause.count() || now_s < then_s; // the clock may have been set back
+}
+
+std::string encode(const records& all) {
+    return nlohmann::json(all).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+}
+
+result<records> decode_records(std::string_view text) try {
+    const auto is_shallow = [](int depth, auto /*event*/, const nlohmann::json& /*parsed*/) {
+        return depth < 8;
+    };
+    return text.size() <= records_bytes_max
+               ? result<records>(nlohmann::json::parse(text, is_shallow).get<records>())
+               : fail("the results of rehearsals take more than 16 MiB");
+} catch (const nlohmann::json::exception&) {
+    return fail("these are no results of rehearsals");
+}
+
+records load_records(const std::string& state_directory) {
+    records all;
+    std::error_code ignored; // a node that has never rehearsed has no such directory
+    for (const auto& each :
+         std::filesystem::directory_iterator(directory_in(state_directory), ignored)) {
+        if (const std::string name = each.path().stem(); each.path().extension() == ".json") {
+            const auto read = read_file_unchanged(each.path()).and_then(decode_records);
+            all[name] = read && read->contains(name)
+                            ? read->at(name)
+                            : record{.obstacle = each.path().string() + " is damaged"};
+        }
+    }
+    return all;
+}
+
+result<> save_record(const std::string& state_directory, const std::string& resource,
+                     const record& what) {
+    std::error_code ignored; // the writes then fail, and name the path
+    std::filesystem::create_directory(directory_in(state_directory), ignored);
+    std::filesystem::create_directories(run_directory, ignored);
+    return replace_file(file_of(state_directory, resource), encode({{resource, what}}))
+        .and_then([] { return replace_file(change_mark, {}, {.is_durable = false}); });
+}
+
+void remove_record(const std::string& state_directory, const std::string& resource) {
+    std::error_code ignored;
+    std::filesystem::remove(file_of(state_directory, resource), ignored);
+}
+
+} // namespace lockstep::rehearsal

@@ -1,0 +1,75 @@
+"""The backup of doc/standby.md, of PostgreSQL under pgbench. gamma restores it.
+
+    backup_scenarios.py STAGE     prints TAP
+"""
+
+import re
+import sys
+from pathlib import Path
+
+from harness import TREE
+from harness.checks import expect, has, same, until
+from harness.real_services import PSQL, PostgreSQL
+from harness.runner import main, run_scenarios
+from harness.servers import server_cluster
+
+RESTIC = "restic --repo /var/backups/db --password-file /etc/restic-password"
+BALANCES = ("select (select sum(abalance) from pgbench_accounts) - (select sum(delta) from pgbench_history), "
+            "(select sum(bbalance) from pgbench_branches) - (select sum(delta) from pgbench_history)")
+
+
+def ask(node, query):
+    return node.shell(f'{PSQL} -Atc "{query}"').strip()
+
+
+def history(node):
+    return set(ask(node, "select mtime, aid, delta from pgbench_history").splitlines())
+
+
+def a_backup_under_load_has_every_row_that_was_committed_before(site):
+    alpha, beta, gamma = site.nodes
+    PostgreSQL(site).start(alpha)
+    site.add(alpha, "db", "postgresql")
+    site.until_safe("db")
+    alpha.shell("cd /; runuser -u postgres -- pgbench --initialize --quiet", seconds=120)
+    alpha.run("systemd-run", "--unit=load", "--uid=postgres", "pgbench", "--no-vacuum", "--client=2", "--rate=200", "--time=600")
+    for text, path in re.findall(r"```ini\n(# (\S+)\n.*?)```", Path(TREE, "doc/standby.md").read_text(encoding="utf-8"), re.S):
+        beta.write(path, text)
+    beta.shell(f"echo secret >/etc/restic-password; {RESTIC} init && systemctl enable --now backup-db.timer")
+    committed = until(lambda: len(rows := history(alpha)) > 300 and rows, "pgbench commits")
+    beta.run("systemctl", "start", "backup-db", seconds=240)
+    alpha.run("systemctl", "is-active", "load")
+    expect(len(history(alpha)) > len(committed), "the load has stalled")
+    has(site.verdict("db"), "Safe:")
+
+    gamma.run("sh", "-c", "base64 -d | tar -xC /", stdin=beta.shell("tar -cC / var/backups/db etc/restic-password | base64"))
+    gamma.shell(f"{RESTIC} restore latest --target /root/restored && for each in etc/postgresql var/lib/postgresql; do "
+                "rm -r /$each && mv /root/restored/$each /$each; done; systemctl start postgresql@$(ls /usr/lib/postgresql)-main", seconds=240)
+    same(committed - history(gamma), set())
+    same(ask(gamma, BALANCES), "0|0")
+
+
+def a_standby_freezes_the_primary(site):
+    site.alpha.shell("echo cached >/srv/db/late")
+    same(site.beta.run("lockstep", "snapshot", "db", "--freeze", "--", "cat", "late"), "cached\n")
+    site.alpha.run("timeout", "5", "touch", "/srv/db/thawed")
+
+
+def the_primary_thaws_without_its_caller(site):
+    site.beta.shell("coproc { exec /usr/lib/lockstep/lockstep-setup freeze db; }; read -r <&${COPROC[0]}; kill -KILL $COPROC_PID")
+    expect(site.alpha.try_run("fsfreeze", "-f", "/srv/db").returncode != 0, "it was not frozen")
+    site.alpha.run("touch", "/srv/db/thawed-again", seconds=30)
+    site.until_safe("db")
+
+
+def run():
+    with server_cluster("backup", sys.argv[1]) as site:
+        failed = run_scenarios([a_backup_under_load_has_every_row_that_was_committed_before, a_standby_freezes_the_primary,
+                                the_primary_thaws_without_its_caller], site, is_story=True)
+        if failed:
+            site.tell_all()
+        return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    main(run)
