@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <linux/loop.h>
 #include <sys/ioctl.h>
-#include <sys/mount.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -14,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "agent/snapshot/image_server.hpp"
+#include "kernel/base/mount_calls.hpp"
 #include "kernel/base/program.hpp"
 
 namespace lockstep::snapshots {
@@ -67,8 +67,7 @@ result<> show_as_file(undo_image& image, const std::string& path) {
         return fail_errno(errno, "cannot create the file for the image", path);
     }
     return serve_as_mount(image).and_then([&path](const owned_fd& mount) {
-        return ::move_mount(mount.get(), "", AT_FDCWD, path.c_str(),
-                            MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_SYMLINKS) == 0
+        return mount_calls::attach(mount.get(), path.c_str()) == 0
                    ? result<>{}
                    : fail_errno(errno, "cannot mount the image", path);
     });

@@ -13,6 +13,7 @@
 #include <sched.h>
 #include <vector>
 
+#include "kernel/base/mount_calls.hpp"
 #include "kernel/base/program.hpp"
 
 namespace lockstep::snapshots {
@@ -97,19 +98,17 @@ fuse_operations image_operations() {
 
 result<owned_fd> start_server(served_image what) {
     const owned_fd channel(::open("/dev/fuse", O_RDWR | O_CLOEXEC));
-    const owned_fd context(channel.valid() ? ::fsopen("fuse", FSOPEN_CLOEXEC) : -1);
+    const owned_fd context(channel.valid() ? mount_calls::open_context("fuse") : -1);
     const auto set = [&context](const char* key, const std::string& value) {
-        return ::fsconfig(context.get(), FSCONFIG_SET_STRING, key, value.c_str(), 0) == 0;
+        return mount_calls::set_option(context.get(), key, value.c_str()) == 0;
     };
-    const bool is_made = context.valid() && set("source", "lockstep-image") &&
-                         set("subtype", "lockstep-image") &&
-                         set("fd", std::to_string(channel.get())) &&
-                         set("rootmode", what.is_in_directory ? "40000" : "100000") &&
-                         set("user_id", "0") && set("group_id", "0") &&
-                         ::fsconfig(context.get(), FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) == 0;
-    const unsigned attributes =
-        MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | (what.is_in_directory ? 0 : MOUNT_ATTR_RDONLY);
-    owned_fd mount(is_made ? ::fsmount(context.get(), FSMOUNT_CLOEXEC, attributes) : -1);
+    const bool is_made =
+        context.valid() && set("source", "lockstep-image") && set("subtype", "lockstep-image") &&
+        set("fd", std::to_string(channel.get())) &&
+        set("rootmode", what.is_in_directory ? "40000" : "100000") && set("user_id", "0") &&
+        set("group_id", "0") && mount_calls::create(context.get()) == 0;
+    const unsigned attributes = MS_NOSUID | MS_NODEV | (what.is_in_directory ? 0 : MS_RDONLY);
+    owned_fd mount(is_made ? mount_calls::mount(context.get(), attributes) : -1);
     const pid_t child = mount.valid() ? ::fork() : -1;
     if (child < 0) {
         return fail_errno(errno, "cannot mount the image", {},
@@ -118,6 +117,7 @@ result<owned_fd> start_server(served_image what) {
     if (child == 0) {
         serve(what, channel.get());
     }
+    what.image.note_server(child);
     return mount;
 }
 

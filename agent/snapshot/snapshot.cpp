@@ -105,9 +105,10 @@ result<> snapshot::end() {
     if (was_intact) {
         return {};
     }
-    return fail("the snapshot has failed: " +
-                    (ended ? "its disk could not be read, or the writes to it have used up its room"
-                           : ended.error().what),
+    return fail("the snapshot has failed: " + (ended
+                                                   ? "its disk could not be read, its server was "
+                                                     "killed, or writes to it have used up its room"
+                                                   : ended.error().what),
                 {}, "do not rely on what was read from it; the resource itself is not affected");
 }
 

@@ -9,6 +9,7 @@
 #include <cerrno>
 #include <sys/mman.h>
 #include <sys/statvfs.h>
+#include <sys/wait.h>
 #include <vector>
 
 #include "kernel/control/protocol/runtime_directory.hpp"
@@ -100,6 +101,12 @@ std::uint64_t undo_image::saved_blocks() const {
 
 bool undo_image::is_complete() const {
     return ::flock(claim_.get(), LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+}
+
+bool undo_image::has_refused() const {
+    siginfo_t end = {};
+    ::waitid(P_PID, static_cast<id_t>(server_), &end, WEXITED | WNOHANG | WNOWAIT);
+    return *has_refused_ || (end.si_pid != 0 && end.si_code != CLD_EXITED);
 }
 
 void undo_image::index_new_records() {

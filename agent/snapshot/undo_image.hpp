@@ -30,8 +30,9 @@ public:
     std::uint64_t saved_blocks() const;
     // The engine still saves every block before it overwrites it.
     bool is_complete() const;
-    // A read or a write has failed, here or in a process that was forked from this one.
-    bool has_refused() const { return *has_refused_; }
+    // A read or a write has failed, here or in a server; or a server was killed.
+    bool has_refused() const;
+    void note_server(pid_t child) { server_ = child; }
 
     // The range must lie within the device. A block that may have changed is an error.
     bool read(std::uint64_t offset, byte_span into);
@@ -55,6 +56,7 @@ private:
     std::unordered_map<std::uint64_t, std::uint64_t> written_; // offsets in `writes_`, by block
     std::shared_ptr<std::atomic<bool>> has_refused_;
     owned_fd held_;
+    pid_t server_ = 0;
 };
 
 } // namespace lockstep::snapshots

@@ -20,14 +20,27 @@ std::string file_of(const std::string& state_directory, const std::string& resou
     return directory_in(state_directory) + "/" + resource + ".json";
 }
 
-bool names_a_cause(std::string line) {
-    constexpr std::array words = {"error",   "fatal",     "denied",       "cannot",  "can't",
-                                  "invalid", "could not", "no such file", "must not"};
+// Lower is likelier. A server may log harmless warnings before the cause.
+std::size_t rank_as_cause(std::string line) {
+    constexpr std::array words = {"error while loading",
+                                  "denied",
+                                  "no such file",
+                                  "invalid",
+                                  "fatal",
+                                  "error",
+                                  "must not",
+                                  "cannot",
+                                  "can't",
+                                  "could not"};
     std::ranges::transform(line, line.begin(), [](unsigned char each) {
         return static_cast<char>(std::tolower(each));
     });
-    return std::ranges::any_of(words,
-                               [&line](const char* each) { return line.find(each) != line.npos; });
+    const auto* const found = std::ranges::find_if(
+        words, [&line](const char* each) { return line.find(each) != line.npos; });
+    // A script announces the server's own lines by one that ends with a colon.
+    const bool is_heading = line.find_last_not_of(": ") + 1 != line.size();
+    return found == words.end() || is_heading ? std::string::npos
+                                              : static_cast<std::size_t>(found - words.begin());
 }
 
 } // namespace
@@ -35,13 +48,12 @@ bool names_a_cause(std::string line) {
 std::string outcome::cause() const {
     constexpr std::size_t line_bytes_max = 300;
     std::istringstream lines(log);
+    std::string likeliest;
     for (std::string line; std::getline(lines, line);) {
-        // A script announces the server's own lines by one that ends with a colon.
-        if (names_a_cause(line) && line.find_last_not_of(": ") + 1 == line.size()) {
-            return problem + "; its log says: " + line.substr(0, line_bytes_max);
-        }
+        likeliest = rank_as_cause(line) < rank_as_cause(likeliest) ? line : likeliest;
     }
-    return problem;
+    return likeliest.empty() ? problem
+                             : problem + "; its log says: " + likeliest.substr(0, line_bytes_max);
 }
 
 bool record::is_due(std::chrono::seconds interval, std::int64_t now_s) const {

@@ -32,7 +32,7 @@ struct outcome {
 
     bool has_passed() const { return time_s != 0 && failed_step.empty(); }
     bool has_failed() const { return !failed_step.empty(); }
-    // The problem, and the first line of the log that looks like its cause.
+    // The problem, and the line of the log that looks most like its cause.
     std::string cause() const;
 
     NLOHMANN_DEFINE_TYPE_INTRUSIVE_WITH_DEFAULT(outcome, time_s, start_ms, failed_step, problem,
