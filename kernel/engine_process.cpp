@@ -212,6 +212,9 @@ result<> process::start_rooms() {
     }
     log_ = std::make_unique<host::log_queue>(*loop_, keeper_->log_socket());
     log_->set_level(severity_named(settings_.log_level));
+    if (!loop_->has_io_uring()) {
+        note(log_severity::info, "io_uring is not available, so this engine uses epoll and AIO");
+    }
     keeper_->on_gone([this] {
         may_have_successor_ = false;
         note(log_severity::error,
@@ -366,7 +369,7 @@ void process::watch_signals() {
     signals_.fd.reset(::signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK));
 }
 
-void process::signals::came(host::completion& self, int result, unsigned /*flags*/) {
+void process::signals::came(host::completion& self, int result) {
     auto& own = static_cast<signals&>(self);
     if (result < 0) {
         return;

@@ -45,7 +45,7 @@ public:
 private:
     struct signals : host::completion {
         explicit signals(process& of_) : completion(came), of(of_) {}
-        static void came(host::completion& self, int result, unsigned flags);
+        static void came(host::completion& self, int result);
         process& of;
         owned_fd fd;
     };

@@ -37,6 +37,7 @@ control::snapshot target::look() const {
     }
     seen.fence_peer_failures = fence_peer_failures_;
     seen.tracks_written_options = true;
+    seen.lacks_io_uring = !loop_.has_io_uring();
     keeper_.probe();
     if (keeper_.is_gone()) {
         seen.keeper_fault = "has died";

@@ -188,6 +188,9 @@ void painter::device(const control::volume_snapshot& volume) {
     if (style_.verbose || from_.suspended()) {
         field(6, "blocked", control::blocked_words(from_));
     }
+    if (style_.verbose && from_.lacks_io_uring) {
+        field(6, "io-uring", "no");
+    }
     if (style_.verbose && !volume.front_end.empty()) {
         field(6, "front-end", volume.front_end);
         field(6, "recovery", volume.device_outlives_engine ? "yes" : "no");

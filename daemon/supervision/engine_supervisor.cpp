@@ -39,7 +39,7 @@ bool has_good_peer(const snapshot& state, const volume_snapshot& volume) {
 
 const char* how_to_restart(const engine_context& context) {
     if (context.is_managed && context.is_pacemakers) {
-        return "Pacemaker restarts it; if it stays so, see crm status";
+        return "Pacemaker restarts it; if it stays so, see crm_mon -1";
     }
     return context.is_managed
                ? "lockstepd restarts it; if it stays so, see journalctl -u lockstepd there"

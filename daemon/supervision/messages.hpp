@@ -101,6 +101,7 @@ struct node_health {
     std::map<std::string, fencing_means> fencing{}; // for each other node
     // By resource: a filter silences its addresses so long after the engine's last proof.
     std::map<std::string, std::uint32_t> address_leases_ms{};
+    bool lacks_io_uring = false; // an engine there
 
     bool operator==(const node_health&) const = default;
 };

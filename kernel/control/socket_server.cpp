@@ -99,11 +99,11 @@ struct socket_server::connection {
         : owner(server), id(number), socket(std::move(connected)) {
         receive.self = this;
         transmit.self = this;
-        receive.done = [](host::completion& self, int result, unsigned) {
+        receive.done = [](host::completion& self, int result) {
             connection& from = *static_cast<operation&>(self).self;
             from.owner.received(from, result);
         };
-        transmit.done = [](host::completion& self, int result, unsigned) {
+        transmit.done = [](host::completion& self, int result) {
             connection& to = *static_cast<operation&>(self).self;
             to.owner.sent(to, result);
         };
@@ -149,7 +149,7 @@ socket_server::socket_server(host::event_loop& loop, target& engine, owned_fd li
     : loop_(loop), listening_(std::move(listening)), path_(std::move(path)),
       server_(engine, *this, std::move(greeting)), look_interval_(look_interval_min) {
     accept_.owner = sweep_.owner = linger_.owner = accept_again_.owner = look_.owner = this;
-    accept_.done = [](host::completion& self, int result, unsigned) {
+    accept_.done = [](host::completion& self, int result) {
         static_cast<owned<host::completion>&>(self).owner->accepted(result);
     };
     sweep_.run = [](host::deferred& self) {

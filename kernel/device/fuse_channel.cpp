@@ -30,7 +30,7 @@ fuse_channel::fuse_channel(host::event_loop& loop, owned_fd fuse, std::string fi
       }) {
     ::fcntl(fuse_.get(), F_SETFL, ::fcntl(fuse_.get(), F_GETFL) | O_NONBLOCK);
     poll_.channel = this;
-    poll_.done = [](host::completion& self, int result, unsigned) {
+    poll_.done = [](host::completion& self, int result) {
         auto& channel = *static_cast<operation&>(self).channel;
         channel.readable_ = result != -ECANCELED;
         channel.loop_.defer(channel.turn_);

@@ -1,4 +1,5 @@
 #include "kernel/device/fuse_mount.hpp"
+#include "kernel/base/mount_calls.hpp"
 
 #include <fcntl.h>
 #include <linux/major.h>
@@ -43,7 +44,7 @@ result<fuse_mount> mount_fuse() {
     if (!made.fuse.valid()) {
         return fail_errno(errno, "cannot open FUSE", "/dev/fuse", fuse_remedy);
     }
-    const owned_fd context{::fsopen("fuse", FSOPEN_CLOEXEC)};
+    const owned_fd context{mount_calls::open_context("fuse")};
     if (!context.valid()) {
         return fail_errno(errno, "cannot make a FUSE mount", "fsopen", fuse_remedy);
     }
@@ -56,15 +57,14 @@ result<fuse_mount> mount_fuse() {
         {"user_id", "0"},       {"group_id", "0"},  {"max_read", "1048576"},
     };
     for (const auto& option : options) {
-        if (::fsconfig(context.get(), FSCONFIG_SET_STRING, option.key, option.value, 0) != 0) {
+        if (mount_calls::set_option(context.get(), option.key, option.value) != 0) {
             return fail_errno(errno, "the kernel refuses a FUSE mount", option.key, fuse_remedy);
         }
     }
-    if (::fsconfig(context.get(), FSCONFIG_CMD_CREATE, nullptr, nullptr, 0) != 0) {
+    if (mount_calls::create(context.get()) != 0) {
         return fail_errno(errno, "the kernel refuses a FUSE mount", "create", fuse_remedy);
     }
-    made.root = owned_fd{::fsmount(context.get(), FSMOUNT_CLOEXEC,
-                                   MOUNT_ATTR_NOSUID | MOUNT_ATTR_NODEV | MOUNT_ATTR_NOEXEC)};
+    made.root = owned_fd{mount_calls::mount(context.get(), MS_NOSUID | MS_NODEV | MS_NOEXEC)};
     if (!made.root.valid()) {
         return fail_errno(errno, "the kernel refuses a FUSE mount", "fsmount", fuse_remedy);
     }

@@ -8,6 +8,7 @@
 #include <bit>
 #include <cerrno>
 #include <cstring>
+#include <unistd.h>
 
 #include "kernel/base/check.hpp"
 
@@ -20,7 +21,6 @@ using operation = replica::io_request::operation;
 constexpr std::uint64_t root_node = FUSE_ROOT_ID;
 constexpr std::uint64_t file_node = 2;
 constexpr std::uint32_t minor_min = 28; // Linux 4.20: requests of more than 128 KiB
-constexpr std::uint32_t pages_max = replica::max_io_bytes / 4096;
 // Longer zeroing is worked off in parts, so that one request never takes the disk for long.
 constexpr std::uint32_t range_bytes_max = 1U << 30;
 // Since Linux 5.20; older kernels ignore it.
@@ -209,8 +209,12 @@ bool fuse_session::is_file(const fuse_in_header& header) const {
 }
 
 void fuse_session::initialize(const fuse_in_header& header, std::size_t size) {
-    // Older kernels send less of this structure than its newest form has.
-    fuse_init_in asked = {};
+    // As fuse_init_in of Linux 5.17. Older kernels send less of it, and their headers lack the
+    // rest.
+    struct {
+        std::uint32_t major, minor, max_readahead, flags, flags2;
+    } asked = {};
+    constexpr std::uint32_t has_flags2 = 1U << 30;
     const std::size_t sent = std::min(size - sizeof header, header_bytes - sizeof header);
     std::memcpy(&asked, header_.data() + sizeof header, std::min(sent, sizeof asked));
     if (asked.major < FUSE_KERNEL_VERSION ||
@@ -230,9 +234,10 @@ void fuse_session::initialize(const fuse_in_header& header, std::size_t size) {
         answer.congestion_threshold = background_max;
         answer.max_write = replica::max_io_bytes;
         answer.time_gran = 1;
-        answer.max_pages = pages_max;
+        answer.max_pages = static_cast<std::uint16_t>(replica::max_io_bytes /
+                                                      static_cast<unsigned>(::getpagesize()));
         initialized_ = true;
-        kernel_resends_ = (asked.flags & FUSE_INIT_EXT) != 0 && (asked.flags2 & has_resend) != 0;
+        kernel_resends_ = (asked.flags & has_flags2) != 0 && (asked.flags2 & has_resend) != 0;
     }
     reply(header.unique, 0, bytes_of(answer));
 }

@@ -21,11 +21,11 @@ nbd_connection::nbd_connection(host::event_loop& loop, owned_fd socket, nbd_expo
                                replica::buffer_pool& buffers, nbd_connection_owner& owner)
     : loop_(loop), socket_(std::move(socket)), owner_(&owner), session_(exports, buffers, *this) {
     receive_.connection = this;
-    receive_.done = [](host::completion& self, int result, unsigned) {
+    receive_.done = [](host::completion& self, int result) {
         static_cast<operation&>(self).connection->receive_ended(result);
     };
     writable_.connection = this;
-    writable_.done = [](host::completion& self, int, unsigned) {
+    writable_.done = [](host::completion& self, int) {
         nbd_connection& connection = *static_cast<operation&>(self).connection;
         connection.loop_.defer(connection.turn_);
     };

@@ -124,7 +124,7 @@ void nbd_server::add_listener(owned_fd socket, std::string path) {
     made->server = this;
     made->fd = std::move(socket);
     made->path = std::move(path);
-    made->done = [](host::completion& self, int result, unsigned) {
+    made->done = [](host::completion& self, int result) {
         auto& on = static_cast<listener&>(self);
         on.server->accepted(on, result);
     };

@@ -14,7 +14,7 @@ read_copies::read_copies(host::event_loop& loop, on_copied copied)
     : loop_(loop), copied_(std::move(copied)) {
     for (copy& each : copies_) {
         each.owner = this;
-        each.done = [](host::completion& self, int result, unsigned) {
+        each.done = [](host::completion& self, int result) {
             auto& one = static_cast<copy&>(self);
             one.owner->ended(one, result);
         };

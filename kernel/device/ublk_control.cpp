@@ -44,26 +44,26 @@ public:
     ublk_driver& operator=(const ublk_driver&) = delete;
 
     int tell(std::uint32_t command, ublk_id id, pid_t server = 0) {
-        ublksrv_ctrl_cmd words = {};
+        ublk::control_command words = {};
         words.data[0] = static_cast<std::uint64_t>(server);
         return run(command, id, words);
     }
 
     template <class Body>
     int exchange(std::uint32_t command, ublk_id id, Body& body) {
-        ublksrv_ctrl_cmd words = {};
-        words.addr = reinterpret_cast<std::uintptr_t>(&body);
-        words.len = sizeof body;
+        ublk::control_command words = {};
+        words.body_address = reinterpret_cast<std::uintptr_t>(&body);
+        words.body_bytes = sizeof body;
         return run(command, id, words);
     }
 
 private:
-    int run(std::uint32_t command, ublk_id id, ublksrv_ctrl_cmd words) {
+    int run(std::uint32_t command, ublk_id id, ublk::control_command words) {
         if (problem_ != 0) {
             return problem_;
         }
-        words.dev_id = id;
-        words.queue_id = 0xffff; // none
+        words.device = id;
+        words.queue = 0xffff; // none
         io_uring_sqe* const entry = io_uring_get_sqe(&ring_);
         io_uring_prep_rw(IORING_OP_URING_CMD, entry, control_.get(), nullptr, 0, 0);
         entry->cmd_op = command;
@@ -96,34 +96,33 @@ result<> unless_refused(int problem, const char* what) {
     return {};
 }
 
-ublk_params parameters_of(const ublk_request& wanted) {
+ublk::parameters parameters_of(const ublk_request& wanted) {
     constexpr std::uint32_t range_sectors_max = (1U << 30) / 512;
     const auto block_shift =
         static_cast<std::uint8_t>(std::countr_zero(wanted.logical_block_bytes));
-    ublk_params made = {};
-    made.len = sizeof made;
-    made.types = UBLK_PARAM_TYPE_BASIC;
-    made.basic.attrs = UBLK_ATTR_VOLATILE_CACHE | UBLK_ATTR_FUA |
-                       (wanted.read_only ? UBLK_ATTR_READ_ONLY : 0) |
-                       (wanted.topology.is_rotational ? UBLK_ATTR_ROTATIONAL : 0);
-    made.basic.logical_bs_shift = block_shift;
+    ublk::parameters made = {};
+    made.bytes = sizeof made;
+    made.parts = ublk::basic_part;
+    made.attributes = ublk::has_cache | ublk::has_fua |
+                      (wanted.read_only ? ublk::is_read_only : 0) |
+                      (wanted.topology.is_rotational ? ublk::is_rotational : 0);
+    made.logical_block_shift = block_shift;
     // ublk takes only powers of two, so a stripe of three chunks is reported as one chunk.
     const auto shift_of = [](std::uint32_t bytes, std::uint8_t least) {
         return bytes == 0 ? least
                           : std::max(least, static_cast<std::uint8_t>(std::countr_zero(bytes)));
     };
-    made.basic.physical_bs_shift = shift_of(wanted.topology.physical_block_bytes, block_shift);
-    made.basic.io_min_shift =
-        shift_of(wanted.topology.minimum_io_bytes, made.basic.physical_bs_shift);
-    made.basic.io_opt_shift = shift_of(wanted.topology.optimal_io_bytes, made.basic.io_min_shift);
-    made.basic.max_sectors = replica::max_io_bytes / 512;
-    made.basic.dev_sectors = ublk::device_bytes / 512;
+    made.physical_block_shift = shift_of(wanted.topology.physical_block_bytes, block_shift);
+    made.minimum_io_shift = shift_of(wanted.topology.minimum_io_bytes, made.physical_block_shift);
+    made.optimal_io_shift = shift_of(wanted.topology.optimal_io_bytes, made.minimum_io_shift);
+    made.request_sectors_max = replica::max_io_bytes / 512;
+    made.sectors = ublk::device_bytes / 512;
     if (wanted.can_discard) {
-        made.types |= UBLK_PARAM_TYPE_DISCARD;
-        made.discard.discard_granularity = wanted.discard_granularity_bytes;
-        made.discard.max_discard_sectors = range_sectors_max;
-        made.discard.max_write_zeroes_sectors = range_sectors_max;
-        made.discard.max_discard_segments = 1;
+        made.parts |= ublk::discard_part;
+        made.discard_granularity = wanted.discard_granularity_bytes;
+        made.discard_sectors_max = range_sectors_max;
+        made.zeroes_sectors_max = range_sectors_max;
+        made.discard_segments_max = 1;
     }
     return made;
 }
@@ -153,23 +152,23 @@ result<> prepare_ublk() {
 
 result<ublk_id> add_ublk(const ublk_request& wanted) {
     ublk_driver driver;
-    ublksrv_ctrl_dev_info info = {};
-    info.nr_hw_queues = 1;
+    ublk::device_info info = {};
+    info.queues = 1;
     info.queue_depth = ublk::queue_depth;
-    info.max_io_buf_bytes = replica::max_io_bytes;
-    info.dev_id = any_ublk;
-    info.flags = features_always | (wanted.outlives_engine ? ublk::features_of_recovery : 0);
-    info.ublksrv_flags = wanted.mark;
-    int problem = driver.exchange(ublk::changing(UBLK_CMD_ADD_DEV), any_ublk, info);
+    info.request_bytes_max = replica::max_io_bytes;
+    info.device = any_ublk;
+    info.features = features_always | (wanted.outlives_engine ? ublk::features_of_recovery : 0);
+    info.mark = wanted.mark;
+    int problem = driver.exchange(ublk::add_device, any_ublk, info);
     if (problem == 0) {
-        ublk_params parameters = parameters_of(wanted);
-        problem = driver.exchange(ublk::changing(UBLK_CMD_SET_PARAMS), info.dev_id, parameters);
+        ublk::parameters parameters = parameters_of(wanted);
+        problem = driver.exchange(ublk::set_parameters, info.device, parameters);
     }
-    return unless_refused(problem, "cannot add a ublk device").map([&] { return info.dev_id; });
+    return unless_refused(problem, "cannot add a ublk device").map([&] { return info.device; });
 }
 
 result<> start_ublk(ublk_id id, pid_t server) {
-    const int problem = ublk_driver().tell(ublk::changing(UBLK_CMD_START_DEV), id, server);
+    const int problem = ublk_driver().tell(ublk::start_device, id, server);
     // The disks below schedule and throttle, and the mapping above counts. And one tag stays
     // unused: by a tag that it has the kernel notices at once that the engine has died.
     const std::string queue = "/sys/block/ublkb" + std::to_string(id) + "/queue/";
@@ -185,7 +184,7 @@ result<> begin_ublk_recovery(ublk_id id) {
     int problem = 0;
     // No event tells when the kernel has let go of the engine before.
     const auto deadline = std::chrono::steady_clock::now() + std::chrono::minutes(1);
-    while ((problem = driver.tell(ublk::changing(UBLK_CMD_START_USER_RECOVERY), id)) == EBUSY &&
+    while ((problem = driver.tell(ublk::start_recovery, id)) == EBUSY &&
            std::chrono::steady_clock::now() < deadline) {
         std::this_thread::sleep_for(std::chrono::milliseconds(5));
     }
@@ -194,9 +193,8 @@ result<> begin_ublk_recovery(ublk_id id) {
 }
 
 result<> end_ublk_recovery(ublk_id id, pid_t server) {
-    return unless_refused(
-        ublk_driver().tell(ublk::changing(UBLK_CMD_END_USER_RECOVERY), id, server),
-        "cannot resume the ublk device");
+    return unless_refused(ublk_driver().tell(ublk::end_recovery, id, server),
+                          "cannot resume the ublk device");
 }
 
 std::optional<ublk_id> find_ublk(std::uint64_t mark) {
@@ -208,8 +206,8 @@ std::optional<ublk_id> find_ublk(std::uint64_t mark) {
         const std::string name = each.path().filename();
         const auto id =
             static_cast<ublk_id>(std::strtoul(name.c_str() + prefix.size(), nullptr, 10));
-        ublksrv_ctrl_dev_info info = {};
-        if (driver.exchange(ublk::get_info, id, info) == 0 && info.ublksrv_flags == mark) {
+        ublk::device_info info = {};
+        if (driver.exchange(ublk::get_info, id, info) == 0 && info.mark == mark) {
             return id;
         }
     }

@@ -14,19 +14,19 @@ namespace {
 
 using io_operation = replica::io_request::operation;
 
-constexpr std::size_t descriptors_bytes = ublk::queue_depth * sizeof(ublksrv_io_desc);
+constexpr std::size_t descriptors_bytes = ublk::queue_depth * sizeof(ublk::request);
 
-std::optional<io_operation> operation_of(const ublksrv_io_desc& asked) {
-    switch (ublksrv_get_op(&asked)) {
-    case UBLK_IO_OP_READ:
+std::optional<io_operation> operation_of(const ublk::request& asked) {
+    switch (asked.what()) {
+    case ublk::operation::read:
         return io_operation::read;
-    case UBLK_IO_OP_WRITE:
+    case ublk::operation::write:
         return io_operation::write;
-    case UBLK_IO_OP_FLUSH:
+    case ublk::operation::flush:
         return io_operation::flush;
-    case UBLK_IO_OP_DISCARD:
+    case ublk::operation::discard:
         return io_operation::discard;
-    case UBLK_IO_OP_WRITE_ZEROES:
+    case ublk::operation::write_zeroes:
         return io_operation::write_zeroes;
     default:
         return std::nullopt;
@@ -55,7 +55,7 @@ ublk_queue::ublk_queue(host::event_loop& loop, const volume_properties& properti
         each.finished = [](request& self, int error) {
             static_cast<ublk_queue*>(self.owner)->ended(static_cast<slot&>(self), error);
         };
-        each.done = [](host::completion& self, int outcome, unsigned) {
+        each.done = [](host::completion& self, int outcome) {
             auto& one = static_cast<slot&>(self);
             static_cast<ublk_queue*>(one.owner)->arrived(one, outcome);
         };
@@ -79,12 +79,12 @@ result<> ublk_queue::open(const std::string& character_device) {
     if (!device_.valid()) {
         return fail_errno(errno, "cannot open the ublk device", character_device);
     }
-    void* const mapped = ::mmap(nullptr, descriptors_bytes, PROT_READ, MAP_SHARED | MAP_POPULATE,
-                                device_.get(), UBLKSRV_CMD_BUF_OFFSET);
+    void* const mapped =
+        ::mmap(nullptr, descriptors_bytes, PROT_READ, MAP_SHARED | MAP_POPULATE, device_.get(), 0);
     if (mapped == MAP_FAILED) {
         return fail_errno(errno, "cannot map the queue of the ublk device", character_device);
     }
-    descriptors_ = static_cast<ublksrv_io_desc*>(mapped);
+    descriptors_ = static_cast<ublk::request*>(mapped);
     for (slot& each : slots_) {
         send(each, ublk::fetch, 0);
         ++tags_;
@@ -101,7 +101,7 @@ void ublk_queue::close() {
 }
 
 void ublk_queue::send(slot& one, std::uint32_t command, int outcome) {
-    ublksrv_io_cmd words = {};
+    ublk::io_command words = {};
     words.tag = one.tag;
     words.result = outcome;
     loop_.driver_command(one, device_.get(), command, &words, sizeof words);
@@ -126,7 +126,7 @@ void ublk_queue::abort() {
 }
 
 void ublk_queue::arrived(slot& one, int outcome) {
-    if (outcome != UBLK_IO_RES_OK) {
+    if (outcome != 0) {
         if (--tags_ == 0) {
             close();
         }
@@ -140,7 +140,7 @@ void ublk_queue::arrived(slot& one, int outcome) {
     }
 }
 
-void ublk_queue::begin(slot& one, const ublksrv_io_desc& asked) {
+void ublk_queue::begin(slot& one, const ublk::request& asked) {
     const auto what = operation_of(asked);
     if (!what) {
         answer(one, -EOPNOTSUPP);
@@ -149,11 +149,11 @@ void ublk_queue::begin(slot& one, const ublksrv_io_desc& asked) {
     const bool is_flush = what == io_operation::flush;
     one.unanswered = true;
     one.op = *what;
-    one.fua = (asked.op_flags & UBLK_IO_F_FUA) != 0;
-    one.may_unmap = (asked.op_flags & UBLK_IO_F_NOUNMAP) == 0;
-    one.size = is_flush ? 0 : asked.nr_sectors * request_unit;
+    one.fua = (asked.flags & ublk::flag_fua) != 0;
+    one.may_unmap = (asked.flags & ublk::flag_no_unmap) == 0;
+    one.size = is_flush ? 0 : asked.sectors * request_unit;
     // What lies before the volume wraps around to behind it.
-    one.offset = is_flush ? 0 : asked.start_sector * request_unit - ublk::volume_offset_bytes;
+    one.offset = is_flush ? 0 : asked.first_sector * request_unit - ublk::volume_offset_bytes;
     if (one.offset >= properties_.size_bytes) {
         answer(one, answer_beside_volume(one));
     } else if (carries_data(one)) {

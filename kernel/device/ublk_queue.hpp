@@ -51,7 +51,7 @@ private:
     void send(slot& one, std::uint32_t command, int outcome);
     void answer(slot& one, int outcome);
     void arrived(slot& one, int outcome);
-    void begin(slot& one, const ublksrv_io_desc& asked);
+    void begin(slot& one, const ublk::request& asked);
     int answer_beside_volume(const slot& one);
     void give_buffers();
     void buffer_is_free();
@@ -66,7 +66,7 @@ private:
     replica::buffer_pool& buffers_;
     std::function<void()> drained_;
     owned_fd device_;
-    ublksrv_io_desc* descriptors_ = nullptr; // the kernel's, by tag
+    ublk::request* descriptors_ = nullptr; // the kernel's, by tag
     std::array<slot, ublk::queue_depth> slots_;
     read_copies copies_; // their tags stay with us, also after abort()
     replica::intrusive_list<slot, for_buffer> without_buffer_;

@@ -8,6 +8,7 @@ lockstep_room(kernel/host
           memory_growth.cpp growing_buffers.cpp growing_pools.cpp
           replica_link.cpp replica_ports.cpp send_buffer.cpp link_compression.cpp link_digests.cpp compressed_frames.cpp
           resync_marks.cpp resync_turns.cpp run_note.cpp succession.cpp discard_guarantee.cpp volume_disks.cpp
+          epoll_backend.cpp io_job.cpp io_threads.cpp linux_aio.cpp uring_backend.cpp
           snapshot_gates.cpp undo_gate.cpp undo_server.cpp tls_link.cpp tls_loader.cpp tls_stream.cpp mapper_table.cpp worker_thread.cpp
   DEPENDS kernel/base kernel/format kernel/options kernel/replica kernel/state kernel/tls kernel/wire
   LIBRARIES tl::expected

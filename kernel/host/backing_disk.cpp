@@ -275,7 +275,7 @@ void disk_queue::write_merged(operation& one) {
                 one.first_block(), one.flags());
 }
 
-void disk_queue::operation_ended(completion& self, int result, unsigned /*flags*/) {
+void disk_queue::operation_ended(completion& self, int result) {
     auto& one = static_cast<operation&>(self);
     one.of.advance(one, result);
 }

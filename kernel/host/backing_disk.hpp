@@ -89,7 +89,7 @@ private:
         request_line line;
     };
     void refuse(replica::disk_request& request, refusal& how);
-    static void operation_ended(completion& self, int result, unsigned flags);
+    static void operation_ended(completion& self, int result);
     static void refusals_due(deferred& self);
     void begin(operation& one, replica::disk_request& request, backing_disk& on);
     void begin_waiting();

@@ -1,4 +1,4 @@
-// The one loop of an engine: io_uring, used by one thread only, no allocation after create().
+// The one loop of an engine, used by one thread only. See io_backend.hpp for how it does its I/O.
 //
 // Everything that can happen is represented by an object that its owner embeds and keeps unmoved:
 // a `completion` for an operation in the kernel, a `timer`, a `deferred` call. The loop links them;
@@ -24,12 +24,12 @@ constexpr instant microsecond = 1'000;
 constexpr instant millisecond = 1'000'000;
 constexpr instant second = 1'000'000'000;
 
-// One operation under way. `done` is called from the loop exactly once for each operation started
-// (for multishot ones: until `flags` no longer has completion_more). result: as the system call's
+// One operation under way. `done` is called from the loop exactly once for each operation started.
+// result: as the system call's
 // return value, or a negative errno value. The object and all memory named in the call stay where
 // they are until then; it may be used again from inside `done`.
 struct completion {
-    using function = void (*)(completion& self, int result, unsigned flags);
+    using function = void (*)(completion& self, int result);
 
     completion() = default;
     explicit completion(function called) : done(called) {}
@@ -39,7 +39,6 @@ struct completion {
     function done = nullptr;
     bool pending = false; // the loop's: the kernel holds it
 };
-constexpr unsigned completion_more = 1U << 1; // IORING_CQE_F_MORE
 
 // A call at a later time. `fired` is called once for each set_timer() that was not cleared before.
 struct timer {
@@ -87,6 +86,9 @@ public:
     virtual void woke(instant now) = 0;
 };
 
+class io_backend;
+struct io_operation;
+
 // Usage: each operation takes the completion first. fds are plain descriptors owned by the caller,
 // who keeps them open until the operation has ended. `offset` is in bytes; ~0: the file position
 // (pipes, /dev/fuse, sockets).
@@ -97,6 +99,8 @@ public:
     ~event_loop();
     event_loop(const event_loop&) = delete;
     event_loop& operator=(const event_loop&) = delete;
+
+    bool has_io_uring() const;
 
     // Runs until stop().
     void run();
@@ -124,7 +128,7 @@ public:
     // mode: FALLOC_FL_*.
     void fallocate(completion& on, int fd, int mode, std::uint64_t offset, std::uint64_t size);
 
-    // A worker thread of the kernel allocates the pages (Linux 5.14), and keeps their content.
+    // A worker thread allocates the pages (Linux 5.14), and keeps their content.
     void populate(completion& on, void* memory, std::size_t size);
 
     void recv(completion& on, int fd, void* memory, std::size_t size, int flags = 0);
@@ -134,14 +138,15 @@ public:
     // The new socket is close-on-exec; its number is the result.
     void accept(completion& on, int fd, sockaddr* from = nullptr, unsigned* from_size = nullptr);
     void connect(completion& on, int fd, const sockaddr* to, unsigned to_size);
-    // result: the events (POLLIN ...) that came. Once; or, multishot, until cancelled.
-    void poll(completion& on, int fd, unsigned events, bool multishot = false);
+    // result: the events (POLLIN ...) that came.
+    void poll(completion& on, int fd, unsigned events);
 
-    // A worker thread of the kernel carries out the operation that was just started, and so makes
+    // A worker thread carries out the operation that was just started, and so makes
     // its copy on another processor.
     void hand_to_worker();
 
     // A command that the driver of that device defines, with at most 16 bytes, which are copied.
+    // It needs io_uring.
     void driver_command(completion& on, int fd, std::uint32_t command, const void* words,
                         std::size_t size);
 
@@ -164,10 +169,8 @@ public:
     std::size_t pending() const { return pending_; }
 
 private:
-    struct ring;
-    explicit event_loop(std::unique_ptr<ring> ring);
-    struct submission;
-    submission start(completion& on);
+    explicit event_loop(std::unique_ptr<io_backend> made);
+    void start(completion& on, const io_operation& what);
     void enter(instant timeout);
     bool comes_within(instant limit);
     void reap();
@@ -175,7 +178,8 @@ private:
     void run_deferred();
     instant next_wakeup() const;
 
-    std::unique_ptr<ring> ring_;
+    std::unique_ptr<io_backend> backend_;
+    bool in_pass_ = false;
     std::size_t pending_ = 0;
     instant now_ = 0;
     bool stopped_ = false;

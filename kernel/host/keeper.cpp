@@ -128,12 +128,12 @@ struct keeper::state {
 
     struct readable : completion {
         explicit readable(state& of_) : completion(came), of(of_) {}
-        static void came(completion& self, int result, unsigned flags);
+        static void came(completion& self, int result);
         state& of;
     } readable_{*this};
     struct writable : completion {
         explicit writable(state& of_) : completion(came), of(of_) {}
-        static void came(completion& self, int result, unsigned flags);
+        static void came(completion& self, int result);
         state& of;
     } writable_{*this};
     struct lost : deferred {
@@ -343,13 +343,13 @@ void keeper::state::write_waiting() {
     }
 }
 
-void keeper::state::writable::came(completion& self, int result, unsigned /*flags*/) {
+void keeper::state::writable::came(completion& self, int result) {
     if (result != -ECANCELED) {
         static_cast<writable&>(self).of.write_waiting();
     }
 }
 
-void keeper::state::readable::came(completion& self, int result, unsigned /*flags*/) {
+void keeper::state::readable::came(completion& self, int result) {
     if (result != -ECANCELED) {
         static_cast<readable&>(self).of.read_answers();
     }

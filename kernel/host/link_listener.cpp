@@ -18,7 +18,7 @@ struct link_listener::port : completion {
         of.loop_.accept(*this, fd.get(), reinterpret_cast<sockaddr*>(&from), &from_size);
     }
 
-    static void ended(completion& self, int result, unsigned /*flags*/) {
+    static void ended(completion& self, int result) {
         auto& own = static_cast<port&>(self);
         owned_fd socket(result >= 0 ? result : -1);
         if (own.closed) {

@@ -113,7 +113,7 @@ void link_stream::send_now() {
     }
 }
 
-void link_stream::sent(completion& self, int result, unsigned /*flags*/) {
+void link_stream::sent(completion& self, int result) {
     link_stream& of = static_cast<operation&>(self).of;
     if (!of.running_) {
         of.close_when_ended();
@@ -140,7 +140,7 @@ void link_stream::wait_for_bytes() {
     }
 }
 
-void link_stream::received(completion& self, int result, unsigned /*flags*/) {
+void link_stream::received(completion& self, int result) {
     link_stream& of = static_cast<operation&>(self).of;
     if (!of.running_) {
         of.close_when_ended();

@@ -70,8 +70,8 @@ private:
         link_stream& of;
     };
 
-    static void received(completion& self, int result, unsigned flags);
-    static void sent(completion& self, int result, unsigned flags);
+    static void received(completion& self, int result);
+    static void sent(completion& self, int result);
     static void send_deferred(deferred& self);
     static void offer_deferred(deferred& self);
 

@@ -70,7 +70,7 @@ bool log_queue::send_waiting() {
     return true;
 }
 
-void log_queue::writable(completion& self, int result, unsigned /*flags*/) {
+void log_queue::writable(completion& self, int result) {
     log_queue& queue = static_cast<room&>(self).queue;
     // An error or a hang-up means that there is no log writer any more: nobody to wait for.
     if (result < 0 || (result & (POLLERR | POLLHUP)) != 0) {

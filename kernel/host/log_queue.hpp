@@ -41,7 +41,7 @@ private:
         char text[log_text_max];
     };
 
-    static void writable(completion& self, int result, unsigned flags);
+    static void writable(completion& self, int result);
     bool send_waiting();
     void wait_for_room();
 

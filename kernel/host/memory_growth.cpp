@@ -11,7 +11,7 @@ namespace lockstep::host {
 constexpr instant growth_period = 3 * second;
 
 memory_growth::memory_growth(event_loop& loop, shared given)
-    : completion([](completion& self, int result, unsigned) {
+    : completion([](completion& self, int result) {
           static_cast<memory_growth&>(self).allocated(result);
       }),
       timer([](timer& self) { static_cast<memory_growth&>(self).end_period(); }), loop_(loop),

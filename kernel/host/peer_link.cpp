@@ -65,7 +65,7 @@ ssize_t peek(int socket) {
 struct peer_link::own_attempt : operation {
     explicit own_attempt(peer_link& of_) : operation(of_, ended) {}
 
-    static void ended(completion& self, int result, unsigned /*flags*/) {
+    static void ended(completion& self, int result) {
         auto& own = static_cast<own_attempt&>(self);
         peer_link& of = own.of;
         if (own.cancelled) {
@@ -93,7 +93,7 @@ struct peer_link::greeting : operation {
 
     void arm() { of.loop_.recv(*this, fd, bytes.data() + filled, bytes.size() - filled); }
 
-    static void came(completion& self, int result, unsigned /*flags*/) {
+    static void came(completion& self, int result) {
         auto& own = static_cast<greeting&>(self);
         if (own.closed) {
             own.kept.reset();

@@ -184,7 +184,7 @@ void undo_gate::give_up(const std::string& why) {
     use_.failed(); // the owner may stop the gate
 }
 
-void undo_gate::replied(completion& self, int bytes, unsigned /*flags*/) {
+void undo_gate::replied(completion& self, int bytes) {
     undo_gate& gate = static_cast<event<completion>&>(self).gate;
     gate.use_.loop.clear_timer(gate.deadline_);
     if (gate.state_ == state::failed || gate.state_ == state::stopped) {

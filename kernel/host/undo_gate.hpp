@@ -68,7 +68,7 @@ private:
     void await_reply(instant limit);
     void give_up(const std::string& why);
     void pass_all(request_line& line);
-    static void replied(completion& self, int bytes, unsigned flags);
+    static void replied(completion& self, int bytes);
     static void expired(timer& self);
 
     parts use_;

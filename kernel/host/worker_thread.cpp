@@ -18,7 +18,7 @@ constexpr std::size_t worker_stack_bytes = std::size_t{512} << 10U;
 struct worker_thread::state : completion {
     state() : completion(has_ended) {}
 
-    static void has_ended(completion& self, int /*result*/, unsigned /*flags*/) {
+    static void has_ended(completion& self, int /*result*/) {
         auto& own = static_cast<state&>(self);
         if (const auto orphan = std::move(own.self_owned); orphan == nullptr && own.report) {
             own.wait_for_work(); // the lock publishes what the work has written

@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
-#include <linux/pkt_cls.h>
 #include <linux/pkt_sched.h>
 #include <net/if.h>
 #include <sched.h>
@@ -25,6 +24,14 @@
 namespace lockstep::services {
 
 namespace {
+
+// Of linux/pkt_cls.h, which is no valid C++ in Linux 6.12.
+constexpr int program_attribute = 6;
+constexpr int name_attribute = 7;
+constexpr int flags_attribute = 8;
+constexpr int gives_verdict = 1;
+constexpr int verdict_go_on = -1;
+constexpr int verdict_drop = 2;
 
 using settings::ip_address;
 
@@ -84,7 +91,7 @@ public:
     // The program ends, and the next filter gets the packet.
     void pass_unless(int condition, std::int32_t value) {
         skip_if(condition, value);
-        leave_with(TC_ACT_UNSPEC);
+        leave_with(verdict_go_on);
         land();
     }
     const std::vector<bpf_insn>& code() const { return code_; }
@@ -131,7 +138,7 @@ void drop_if_sender(assembler& to, const ip_address& address, std::uint16_t prot
         to.load(BPF_W, BPF_REG_0, BPF_REG_10, buffer + at);
         to.skip_if(BPF_JMP32 | BPF_JNE, word);
     }
-    to.leave_with(TC_ACT_SHOT);
+    to.leave_with(verdict_drop);
     to.land();
 }
 
@@ -146,7 +153,7 @@ std::vector<bpf_insn> program_for(const ip_address& address, int map) {
         drop_if_sender(to, address, ETH_P_ARP, 8 + ETH_ALEN);
         drop_if_sender(to, address, ETH_P_ARP, 8 + 20); // InfiniBand
     }
-    to.leave_with(TC_ACT_UNSPEC);
+    to.leave_with(verdict_go_on);
     return to.code();
 }
 
@@ -248,9 +255,9 @@ int address_filter::attach_to(int interface) {
     }
     const int code = about_filter(RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_REPLACE, interface, handle_)
                          .rest_is_nested(TCA_OPTIONS)
-                         .number(TCA_BPF_FD, static_cast<std::uint32_t>(program_.get()))
-                         .text(TCA_BPF_NAME, filter_name)
-                         .number(TCA_BPF_FLAGS, TCA_BPF_FLAG_ACT_DIRECT)
+                         .number(program_attribute, static_cast<std::uint32_t>(program_.get()))
+                         .text(name_attribute, filter_name)
+                         .number(flags_attribute, gives_verdict)
                          .send();
     if (code == 0) {
         attached_.insert(interface);

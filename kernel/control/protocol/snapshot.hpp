@@ -215,6 +215,7 @@ struct snapshot {
     std::string keeper_fault;     // in words; empty while it answers
     std::uint32_t keeper_silent_ms = 0;
     std::uint32_t fence_peer_failures = 0; // calls of that handler that gave no valid answer
+    bool lacks_io_uring = false;           // it works by epoll and AIO
     bool tracks_written_options = false;   // false: the engine is too old for written_options
     std::vector<volume_snapshot> volumes;  // sorted by volume number
     // Sorted by node id. As DRBD 8.4 does, an engine without a peer reports one connection, for

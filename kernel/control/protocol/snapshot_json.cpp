@@ -112,7 +112,8 @@ constexpr auto resource_table = std::make_tuple(
     named{"knows-primary", &snapshot::knows_primary}, named{"is-mesh", &snapshot::is_mesh},
     named{"drbd-9-mode", &snapshot::is_drbd_9_mode},
     named{"auto-promoted", &snapshot::is_auto_promoted}, named{"keeper-pid", &snapshot::keeper_pid},
-    named{"copy", &snapshot::copy}, named{"keeper-fault", &snapshot::keeper_fault},
+    named{"copy", &snapshot::copy}, named{"lacks-io-uring", &snapshot::lacks_io_uring},
+    named{"keeper-fault", &snapshot::keeper_fault},
     named{"keeper-silent-ms", &snapshot::keeper_silent_ms},
     named{"tracks-written-options", &snapshot::tracks_written_options},
     named{"fence-peer-failures", &snapshot::fence_peer_failures});

@@ -29,36 +29,36 @@ void control(std::uint32_t command, std::uint32_t id, void* body = nullptr, std:
         void done(int result) override { succeeded(result, "a command of /dev/ublk-control"); }
     } awaited;
     const owned_fd driver(succeeded(open("/dev/ublk-control", O_RDWR), "/dev/ublk-control"));
-    ublksrv_ctrl_cmd words = {};
-    words.dev_id = id;
-    words.queue_id = 0xffff; // none
-    words.addr = reinterpret_cast<std::uintptr_t>(body);
-    words.len = static_cast<std::uint16_t>(size);
+    ublk::control_command words = {};
+    words.device = id;
+    words.queue = 0xffff; // none
+    words.body_address = reinterpret_cast<std::uintptr_t>(body);
+    words.body_bytes = static_cast<std::uint16_t>(size);
     words.data[0] = static_cast<std::uint64_t>(getpid());
     ring commands(IORING_SETUP_SQE128);
     commands.start(awaited, [&](io_uring_sqe* entry) {
-        prepare_command(entry, driver.get(), ublk::changing(command), words);
+        prepare_command(entry, driver.get(), command, words);
     });
     commands.pass();
 }
 
 std::uint32_t add_device(std::uint64_t size_bytes) {
-    ublksrv_ctrl_dev_info info = {};
-    info.dev_id = ~0U; // any
-    info.nr_hw_queues = 1;
+    ublk::device_info info = {};
+    info.device = ~0U; // any
+    info.queues = 1;
     info.queue_depth = mirror::slots;
-    info.max_io_buf_bytes = mirror::slot_bytes;
-    info.flags = ublk::feature_ioctl_numbers;
-    control(UBLK_CMD_ADD_DEV, info.dev_id, &info, sizeof info);
-    ublk_params wanted = {};
-    wanted.len = sizeof wanted;
-    wanted.types = UBLK_PARAM_TYPE_BASIC;
-    wanted.basic.logical_bs_shift = wanted.basic.physical_bs_shift = 9;
-    wanted.basic.io_min_shift = wanted.basic.io_opt_shift = 9;
-    wanted.basic.max_sectors = mirror::slot_bytes / 512;
-    wanted.basic.dev_sectors = size_bytes / 512;
-    control(UBLK_CMD_SET_PARAMS, info.dev_id, &wanted, sizeof wanted);
-    return info.dev_id;
+    info.request_bytes_max = mirror::slot_bytes;
+    info.features = ublk::feature_ioctl_numbers;
+    control(ublk::add_device, info.device, &info, sizeof info);
+    ublk::parameters wanted = {};
+    wanted.bytes = sizeof wanted;
+    wanted.parts = ublk::basic_part;
+    wanted.logical_block_shift = wanted.physical_block_shift = 9;
+    wanted.minimum_io_shift = wanted.optimal_io_shift = 9;
+    wanted.request_sectors_max = mirror::slot_bytes / 512;
+    wanted.sectors = size_bytes / 512;
+    control(ublk::set_parameters, info.device, &wanted, sizeof wanted);
+    return info.device;
 }
 
 // The driver copies the data into the slot of its tag by itself: no system call fetches them.
@@ -66,10 +66,10 @@ class queue {
 public:
     queue(ring& events, mirror& to, const std::string& path)
         : events_(events), to_(to), device_(succeeded(open(path.c_str(), O_RDWR), path.c_str())) {
-        void* const mapped = mmap(nullptr, mirror::slots * sizeof(ublksrv_io_desc), PROT_READ,
-                                  MAP_SHARED, device_.get(), UBLKSRV_CMD_BUF_OFFSET);
+        void* const mapped = mmap(nullptr, mirror::slots * sizeof(ublk::request), PROT_READ,
+                                  MAP_SHARED, device_.get(), 0);
         succeeded(mapped == MAP_FAILED ? -1 : 0, "mmap");
-        asked_ = static_cast<const ublksrv_io_desc*>(mapped);
+        asked_ = static_cast<const ublk::request*>(mapped);
         to_.on_done = [this](std::size_t slot, std::uint32_t size) {
             fetch(slot, ublk::commit_and_fetch, size);
         };
@@ -90,28 +90,28 @@ private:
     };
 
     void fetch(std::size_t slot, std::uint32_t command, std::uint32_t done_bytes) {
-        ublksrv_io_cmd words = {};
+        ublk::io_command words = {};
         words.tag = static_cast<std::uint16_t>(slot);
         words.result = static_cast<std::int32_t>(done_bytes);
-        words.addr = reinterpret_cast<std::uintptr_t>(to_.memory(slot));
+        words.address = reinterpret_cast<std::uintptr_t>(to_.memory(slot));
         events_.start(tags_.at(slot), [&](io_uring_sqe* entry) {
             prepare_command(entry, device_.get(), command, words);
         });
     }
 
     void arrived(std::size_t slot) {
-        const ublksrv_io_desc& asked = asked_[slot];
-        if (ublksrv_get_op(&asked) == UBLK_IO_OP_WRITE) {
-            to_.write(slot, asked.start_sector * 512, asked.nr_sectors * 512);
+        const ublk::request& asked = asked_[slot];
+        if (asked.what() == ublk::operation::write) {
+            to_.write(slot, asked.first_sector * 512, asked.sectors * 512);
         } else {
-            fetch(slot, ublk::commit_and_fetch, asked.nr_sectors * 512); // udev looks at it
+            fetch(slot, ublk::commit_and_fetch, asked.sectors * 512); // udev looks at it
         }
     }
 
     ring& events_;
     mirror& to_;
     owned_fd device_;
-    const ublksrv_io_desc* asked_ = nullptr;
+    const ublk::request* asked_ = nullptr;
     std::array<tag, mirror::slots> tags_;
 };
 
@@ -122,7 +122,7 @@ void serve_ublk(ring& events, mirror& to) {
     queue requests(events, to, "/dev/ublkc" + std::to_string(id));
     // It does not start before its partitions were looked for, here.
     std::thread([id] {
-        control(UBLK_CMD_START_DEV, id);
+        control(ublk::start_device, id);
         std::printf("/dev/ublkb%u\n", id);
         std::fflush(stdout);
     }).detach();

@@ -59,7 +59,7 @@ public:
            device::test_backend& engine)
         : loop_(loop), wanted_(wanted), fronts_(fronts), engine_(engine) {
         input_.owner = this;
-        input_.done = [](host::completion& self, int result, unsigned) {
+        input_.done = [](host::completion& self, int result) {
             static_cast<input&>(self).owner->read_more(result);
         };
         listen();

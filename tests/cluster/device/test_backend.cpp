@@ -34,7 +34,7 @@ test_backend::test_backend(host::event_loop& loop, const std::string& file, std:
     }
     for (auto& one : operations_) {
         one.owner = this;
-        one.done = [](host::completion& self, int result, unsigned) {
+        one.done = [](host::completion& self, int result) {
             auto& on = static_cast<disk_operation&>(self);
             on.owner->ended(on, result);
         };

@@ -3,6 +3,11 @@ foreach(test event_loop keeper log helper link_setup link_meeting peer_link link
              fault_injection cpu_latency worker_thread)
   lockstep_test(host_${test}_test SOURCES ${test}_test.cpp DEPENDS kernel/host kernel/base)
 endforeach()
+# The same rules hold for the loop's other backend.
+foreach(test event_loop keeper log link_meeting peer_link disk disk_blocks link_filters memory_growth worker_thread)
+  add_test(NAME host_${test}_without_io_uring COMMAND ${LOCKSTEP_WITHOUT_IO_URING} $<TARGET_FILE:host_${test}_test>)
+  set_tests_properties(host_${test}_without_io_uring PROPERTIES LABELS unit TIMEOUT 120 ENVIRONMENT CMOCKA_MESSAGE_OUTPUT=TAP)
+endforeach()
 lockstep_test(host_tls_stream_test SOURCES tls_stream_test.cpp DEPENDS kernel/host kernel/tls kernel/base)
 
 lockstep_test(host_recovery_note_test

@@ -29,13 +29,11 @@ std::unique_ptr<event_loop> make_loop(unsigned entries = 256) {
 
 struct recorder : completion {
     recorder() : completion(ended) {}
-    static void ended(completion& self, int result, unsigned flags) {
+    static void ended(completion& self, int result) {
         auto& own = static_cast<recorder&>(self);
         own.results.push_back(result);
-        own.more = (flags & completion_more) != 0;
     }
     std::vector<int> results;
-    bool more = false;
 };
 
 template <class Condition>
@@ -121,25 +119,6 @@ void a_cancelled_operation_ends_with_ecanceled(void**) {
     loop->cancel(waiting); // nothing pending: nothing happens
     loop->run_once(0);
     assert_int_equal(waiting.results.size(), 1);
-}
-
-void a_multishot_poll_reports_each_event_until_cancelled(void**) {
-    auto loop = make_loop();
-    const owned_fd event(::eventfd(0, EFD_CLOEXEC));
-    recorder waiting;
-    loop->poll(waiting, event.get(), POLLIN, true);
-    for (unsigned round = 1; round <= 3; ++round) {
-        assert_int_equal(::eventfd_write(event.get(), 1), 0);
-        run_until(*loop, [&] { return waiting.results.size() == round; });
-        assert_true(waiting.more);
-        assert_true(waiting.pending);
-        eventfd_t value = 0;
-        assert_int_equal(::eventfd_read(event.get(), &value), 0);
-    }
-    loop->cancel(waiting);
-    run_until(*loop, [&] { return !waiting.pending; });
-    assert_int_equal(waiting.results.back(), -ECANCELED);
-    assert_int_equal(loop->pending(), 0);
 }
 
 struct counted_timer : timer {
@@ -395,7 +374,6 @@ int main() {
         cmocka_unit_test(an_error_is_a_negative_errno),
         cmocka_unit_test(more_operations_than_entries_are_all_carried_out),
         cmocka_unit_test(a_cancelled_operation_ends_with_ecanceled),
-        cmocka_unit_test(a_multishot_poll_reports_each_event_until_cancelled),
         cmocka_unit_test(timers_fire_in_the_order_of_their_times),
         cmocka_unit_test(setting_a_timer_again_moves_it),
         cmocka_unit_test(a_call_that_defers_itself_lets_the_ring_have_its_turn),
