@@ -15,6 +15,7 @@ install(DIRECTORY handlers/ DESTINATION lib/drbd USE_SOURCE_PERMISSIONS)
 install(CODE "file(CREATE_LINK snapshot-resync-target-lvm.sh
   \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/drbd/unsnapshot-resync-target-lvm.sh\" SYMBOLIC)")
 install(FILES udev/59-drbd.rules udev/65-drbd.rules udev/70-drbd.rules DESTINATION lib/udev/rules.d)
+install(FILES firewalld/lockstep.xml DESTINATION lib/firewalld/services)
 install(FILES tmpfiles/lockstep.conf DESTINATION lib/tmpfiles.d)
 install(DIRECTORY completion/ DESTINATION ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 install(PROGRAMS cman/drbd.sh DESTINATION ${CMAKE_INSTALL_DATADIR}/cluster)

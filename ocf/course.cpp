@@ -67,7 +67,8 @@ step course::next(const resource_state& now, duration elapsed) {
     if (!now.running) {
         return fails(
             fmt::format("resource {} does not run here", name),
-            fmt::format("crm resource cleanup {} makes Pacemaker probe it again", how_.instance),
+            fmt::format("crm_resource --cleanup --resource {} makes Pacemaker probe it again",
+                        how_.instance),
             code_not_running);
     }
     if (how_.what == action::promote) {
@@ -137,8 +138,9 @@ step course::promote(const resource_state& now, duration elapsed) {
         (how_.with.promote_once_beside_primary || elapsed >= patience_with_primary)) {
         return fails(
             fmt::format("the peer is Primary of resource {}", name),
-            fmt::format("demote it there, or let the cluster do it: crm resource cleanup {}",
-                        how_.instance));
+            fmt::format(
+                "demote it there, or let the cluster do it: crm_resource --cleanup --resource {}",
+                how_.instance));
     }
     if (elapsed >= limit_) {
         return fails(fmt::format("resource {} could not be promoted in time", name),

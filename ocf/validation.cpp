@@ -1,4 +1,5 @@
 #include "ocf/validation.hpp"
+#include "agent/status/pacemaker_tool.hpp"
 
 #include <algorithm>
 #include <cctype>
@@ -65,9 +66,8 @@ result<> check_clone(const call& how, const config::version_numbers& driver, boo
     const bool must_be_clone = how.by_pacemaker && how.what != action::validate_all;
     if (must_be_clone && !clone.clone_max) {
         return misconfigured("this is not a clone, and a replicated resource runs on two nodes",
-                             fmt::format("crm configure clone {0}-clone {0} meta promotable=true "
-                                         "notify=true",
-                                         how.instance));
+                             status::installed_pacemaker_commands().make_promotable(
+                                 how.instance + "-clone", how.instance));
     }
     if (clone.clone_node_max.value_or(1) != 1) {
         return misconfigured("a node can have one replica only", "set clone-node-max=1");

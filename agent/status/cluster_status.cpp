@@ -191,6 +191,7 @@ cluster_status cluster_of(const json& from) {
                  each.value("fenceable", can_be_fenced(name, from.at("fencing"), status)),
                  each.value("standby", false), dispensable_of(each.value("dispensable", "")),
                  each.contains("fenceable")});
+            status.voters.back().lacks_io_uring = !each.value("io-uring", true);
             names[each.value("id", 0U)] = name;
         }
     }

@@ -31,6 +31,7 @@ struct cluster_status {
         dispensable is_dispensable = dispensable::unknown;
         bool is_fencing_confirmed = false; // can_be_fenced is the answer of the other nodes
         std::uint32_t id = 0;
+        bool lacks_io_uring = false;
     };
     struct fencing_device {
         std::string name;

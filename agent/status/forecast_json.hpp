@@ -10,6 +10,6 @@ namespace lockstep::status {
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(pacemaker_forecast, unknown, primitive, clone,
                                                 is_managed, active_on, fenceable, has_service,
                                                 runs_on, down, is_disabled, successor, obstacle,
-                                                unfenceable, fencing_digest)
+                                                unfenceable, fencing_digest, tool)
 
 } // namespace lockstep::status

@@ -6,6 +6,8 @@
 #include <set>
 #include <string>
 
+#include "agent/status/pacemaker_tool.hpp"
+
 namespace lockstep::status {
 
 // The service consists of all resources that must run where the clone is promoted.
@@ -24,6 +26,7 @@ struct pacemaker_forecast {
     std::string obstacle{};   // the first loss that it would not survive, and what is in the way
     std::map<std::string, std::string> unfenceable{}; // why they could not fence each other node
     std::uint32_t fencing_digest = 0;                 // of the devices and their constraints
+    pacemaker_tool tool = pacemaker_tool::crmsh;      // of the node that has made it
 
     bool operator==(const pacemaker_forecast&) const = default;
 };

@@ -145,7 +145,8 @@ verdict judge::service() const {
     if (forecast && !forecast->down.empty()) {
         return {forecast->is_disabled ? urgency::soon : urgency::at_once,
                 {},
-                fmt::format("The service is down: {}. See crm status.", forecast->down)};
+                fmt::format("The service is down: {}. See {}.", forecast->down,
+                            pacemaker_commands{forecast->tool}.status())};
     }
     if (forecast ? !forecast->has_service : primary_->services == "none" || resource_.maintenance) {
         return {urgency::none, {}, fmt::format("The Primary is {}.", where)};
@@ -252,9 +253,9 @@ std::optional<verdict> judge::against_votes(const voter& lost) const {
     const bool needs_fencing = lost.is_dispensable == voter::dispensable::if_fenced;
     if (const auto& forecast = resource_.pacemaker;
         needs_fencing && forecast && forecast->unfenceable.contains(lost.name)) {
-        return not_safe(fmt::format("if {} died now, no majority would be left, because {}. See "
-                                    "crm status.",
-                                    called(lost.name), forecast->unfenceable.at(lost.name)));
+        return not_safe(fmt::format(
+            "if {} died now, no majority would be left, because {}. See {}.", called(lost.name),
+            forecast->unfenceable.at(lost.name), pacemaker_commands{forecast->tool}.status()));
     }
     if (lost.is_dispensable == voter::dispensable::yes || (needs_fencing && lost.can_be_fenced)) {
         return std::nullopt;
@@ -335,7 +336,8 @@ std::optional<verdict> judge::against_nodes() const {
 std::optional<verdict> judge::against_manager() const {
     if (const auto& forecast = resource_.pacemaker; is_pacemakers()) {
         if (forecast && !forecast->obstacle.empty()) {
-            return not_safe(forecast->obstacle + ". See crm status.");
+            return not_safe(fmt::format("{}. See {}.", forecast->obstacle,
+                                        pacemaker_commands{forecast->tool}.status()));
         }
         if (!forecast || !forecast->unknown.empty() || forecast->runs_on != primary_->node) {
             return unknown(forecast && !forecast->unknown.empty()

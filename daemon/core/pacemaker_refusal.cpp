@@ -24,27 +24,33 @@ bool has_only_pacemaker_resources(const local_resources& resources, const cluste
     });
 }
 
-std::string crm_command_for(const request& what, const std::string& clone,
-                            const std::string& node) {
+status::pacemaker_commands commands_in(const cluster_health& health) {
+    for (const auto& [id, reported] : health.reports()) {
+        for (const auto& [name, outlook] : reported.takeovers) {
+            if (outlook.pacemaker && outlook.pacemaker->unknown.empty()) {
+                return {outlook.pacemaker->tool};
+            }
+        }
+    }
+    return {};
+}
+
+std::string command_for(const request& what, status::pacemaker_commands in,
+                        const std::string& clone, const std::string& node) {
     switch (what.what) {
     case verb::restart:
-        return "crm resource restart, with the name of the service";
+        return in.restart();
     case verb::preview_evict:
     case verb::evict:
-        return what.node.empty()
-                   ? fmt::format("crm resource move {0} force, and later crm resource clear {0}",
-                                 clone)
-                   : fmt::format("crm resource move {0} {1}, and later crm resource clear {0}",
-                                 clone, node);
+        return in.move(clone, what.node.empty() ? "" : node);
     case verb::promote:
-        return fmt::format("crm resource move {0} {1}, and later crm resource clear {0}", clone,
-                           node);
+        return in.move(clone, node);
     case verb::demote:
-        return "crm resource demote " + clone;
+        return in.demote(clone);
     case verb::hold:
-        return "crm resource unmanage " + clone;
+        return in.unmanage(clone);
     case verb::maintenance:
-        return fmt::format("crm resource maintenance {} on", clone);
+        return in.maintain(clone);
     default:
         return {};
     }
@@ -65,7 +71,7 @@ std::string refusal_for_pacemaker(const local_resources& resources, const cluste
                                   const request& what, const std::string& node) {
     if (what.what == verb::standby || what.what == verb::node_standby) {
         return has_only_pacemaker_resources(resources, health)
-                   ? "Pacemaker manages all resources: run crm node standby " + node
+                   ? "Pacemaker manages all resources: run " + commands_in(health).standby(node)
                    : "";
     }
     if (what.resource.empty() || !is_managed_by_pacemaker(resources, health, what.resource)) {
@@ -74,8 +80,8 @@ std::string refusal_for_pacemaker(const local_resources& resources, const cluste
     const supervision::takeover_outlook* const reported = health.outlook_of(what.resource);
     const bool knows_clone =
         reported != nullptr && reported->pacemaker && !reported->pacemaker->clone.empty();
-    const std::string command =
-        crm_command_for(what, knows_clone ? reported->pacemaker->clone : "CLONE", node);
+    const std::string command = command_for(
+        what, commands_in(health), knows_clone ? reported->pacemaker->clone : "CLONE", node);
     return command.empty()
                ? ""
                : fmt::format("Pacemaker manages resource {}: run {}", what.resource, command);

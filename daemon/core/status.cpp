@@ -162,7 +162,8 @@ cluster_status::voter voter_of(const node_core& core, const host_status& host, n
             : core.book().would_decide_without(node, true) ? dispensable::if_fenced
                                                            : dispensable::no,
             fencing.is_complete,
-            node};
+            node,
+            health_on(core, node).lacks_io_uring};
 }
 
 std::string quorum_device_problem(const node_core& core) {

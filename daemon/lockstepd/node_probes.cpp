@@ -1,11 +1,9 @@
 #include "daemon/lockstepd/node_probes.hpp"
 
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
 #include <bit>
-#include <cerrno>
 #include <utility>
 
 #include <fmt/format.h>
@@ -27,12 +25,6 @@ constexpr std::size_t resources_reported_per_round = 100;
 constexpr arbiter::instant unreachable_after = 4 * tick_interval;
 // A corosync that starts has its port for some seconds before it is a member.
 constexpr arbiter::instant unreachable_after_answer = 10 * supervision::second;
-
-// A running engine keeps its ring, so only the next start would fail. The kernel checks the
-// permission before the arguments, so this call never creates a ring.
-bool is_io_uring_refused() {
-    return ::syscall(SYS_io_uring_setup, 0, nullptr) < 0 && (errno == EPERM || errno == ENOSYS);
-}
 
 // A verify has a progress too, but all its disks are UpToDate.
 std::optional<unsigned> resync_percent(const control::snapshot& resource) {
@@ -211,18 +203,6 @@ void node_probes::examine_node() {
              "writes to " + env_.store.path() + " take seconds, which delays a failover",
              "Check that disk and its load", supervision::severity::degraded});
     }
-    // The in-kernel DRBD needs no io_uring, and gives no sample.
-    if (std::ranges::any_of(watches_.all(),
-                            [](const auto& each) {
-                                return each.second.sample().state || each.second.sample().has_died;
-                            }) &&
-        is_io_uring_refused()) {
-        node_faults_.push_back({"engine", "",
-                                "io_uring is not available, so no engine could start there again",
-                                "Set kernel.io_uring_disabled = 0; in a container, allow io_uring "
-                                "in its seccomp profile",
-                                supervision::severity::degraded});
-    }
     if (probes::is_full("/run")) {
         node_faults_.push_back({"system-disk", "", "/run is full, so services may fail to start",
                                 "Check df /run and df -i /run there"});
@@ -387,6 +367,7 @@ node_health node_probes::own_health() const {
             const auto percent = seen ? resync_percent(*seen) : std::nullopt) {
             own.resyncs[name] = *percent;
         }
+        own.lacks_io_uring |= watch.sample().state && watch.sample().state->lacks_io_uring;
         if (watch.sample().state && !watch.distant_copies().empty()) {
             own.distant_copies[name] = watch.distant_copies();
         }

@@ -158,6 +158,9 @@ json voters_of(const cluster_status& cluster) {
                        {"votes", each.votes},
                        {"dispensable", answers.at(static_cast<std::size_t>(each.is_dispensable))},
                        {"here", each.here}});
+        if (each.lacks_io_uring) {
+            all.back()["io-uring"] = false;
+        }
         if (each.is_fencing_confirmed) {
             all.back()["fenceable"] = each.can_be_fenced;
         }

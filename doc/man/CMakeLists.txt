@@ -39,12 +39,13 @@ also_named(drbd.service.8 drbd@.service.8 drbd@.target.8 drbd-configured.target.
            drbd-wait-promotable@.service.8 drbdlinksclean.service.8 lockstep-leave.service.8
            lockstepd.service.8 ocf.ra@.service.8 drbd-service-shim.sh.8 drbd-wait-promotable.sh.8
            ocf.ra.wrapper.sh.8 drbd-device-names.sh.8)
+also_named(lockstep.8 lockstep-compose@.service.8 lockstep-guest@.service.8)
 also_named(drbddisk.8 drbd.sh.8)
 also_named(lockstep-exporter.8 check_drbd.8 lockstep-exporter.service.8)
 also_named(drbdlinks.8 drbdlinks.conf.5 ocf_lockstep_drbdlinks.7 ocf_tummy_drbdlinks.7)
 also_named(ocf_lockstep_service.7 ocf_lockstep_tickle.7)
 also_named(ocf_lockstep_drbd.7 ocf_linbit_drbd.7)
-also_named(lockstep.8 lockstep-divergence.8 lockstep-takeover.8 lockstep-scrub.8 lockstep-scrub.service.8 lockstep-scrub.timer.8)
+also_named(lockstep.8 lockstep-rehearse.8 lockstep-snapshot.8 lockstep-divergence.8 lockstep-takeover.8 lockstep-scrub.8 lockstep-scrub.service.8 lockstep-scrub.timer.8)
 also_named(lockstep.8 lockstep-setup.8 lockstep-notify.8 notify.sh.8 notify-split-brain.sh.8
            notify-out-of-sync.sh.8 notify-io-error.sh.8 notify-pri-lost.sh.8
            notify-pri-lost-after-sb.sh.8 notify-pri-on-incon-degr.sh.8 notify-emergency-reboot.sh.8

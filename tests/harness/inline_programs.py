@@ -44,14 +44,3 @@ class Opener:
 
     def close(self):
         self.process.communicate()
-# Runs its arguments under a seccomp filter like Docker's.
-WITHOUT_IO_URING = """
-import ctypes, os, sys
-library = ctypes.CDLL("libseccomp.so.2")
-library.seccomp_init.restype = ctypes.c_void_p
-allow, refuse = 0x7fff0000, 0x50001
-rules = ctypes.c_void_p(library.seccomp_init(allow))
-library.seccomp_rule_add(rules, refuse, library.seccomp_syscall_resolve_name(b"io_uring_setup"), 0)
-library.seccomp_load(rules)
-os.execvp(sys.argv[1], sys.argv[1:])
-"""

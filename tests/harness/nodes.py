@@ -328,7 +328,7 @@ class Cluster:
     def __init__(self, name, stage, directory=None, environment=(), networks=1):
         self.stage = os.path.abspath(stage)
         # Of this checkout: two of them can run the same test side by side.
-        self.name = name = f"{name}-{zlib.crc32(self.stage.encode()) & 0xffff:04x}"
+        self.name = name = f"{name}-{zlib.crc32((self.stage + os.environ.get('LOCKSTEP_VARIANT', '')).encode()) & 0xffff:04x}"
         self.directory = os.path.abspath(directory or f"/var/tmp/lockstep-{name}")
         self.hub = f"lockstep-{name}"
         self.tag = f"{sum(map(ord, name)) % 1000:03d}"

@@ -38,17 +38,20 @@ DISABLED = """corosync corosync-qdevice corosync-qnetd pacemaker postgresql mari
     e2scrub_reap.service e2scrub_all.timer apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer fstrim.timer""".split()
 
 
-def server_root():
-    """The Debian of the nodes. It is made once, for all clones."""
+def server_root(more=()):
+    """The Debian of the nodes, with these further packages. It is made once, for all clones."""
     cache = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "lockstep")
-    mark = hashlib.sha256(" ".join([debian(), *PACKAGES, *DISABLED]).encode()).hexdigest()[:12]
+    mark = hashlib.sha256(" ".join([debian(), *PACKAGES, *more, *DISABLED]).encode()).hexdigest()[:12]
     source = [each for each in SOURCES if os.path.exists(each)][:1]
 
     def make(new):
-        run("mmdebstrap", "--quiet", "--mode=root", "--variant=apt", *(f"--include={each}" for each in PACKAGES),
+        run("mmdebstrap", "--quiet", "--mode=root", "--variant=apt", *(f"--include={each}" for each in (*PACKAGES, *more)),
             debian(), new, *source)
         for unit in DISABLED:
             run("chroot", new, "systemctl", "disable", unit)
+        for unit in Path(new, "etc/systemd/system").glob("*.wants/*"):
+            if unit.name.startswith(("pcsd", "libvirt", "virt", "podman", "cni")):
+                unit.unlink()
     return str(kept(cache / f"server-root-{mark}", make))
 
 

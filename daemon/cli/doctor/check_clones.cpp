@@ -64,16 +64,14 @@ public:
     clone_check(const setup& all, const cib::resource& primitive, findings& into)
         : all_(all), pacemaker_(*all.pacemaker), its_(primitive),
           name_(value_in(primitive.parameters, "drbd_resource")),
-          drbd_(all.drbd.find_resource(name_)), clone_(pacemaker_.clone_of(name_)), into_(into) {}
+          drbd_(all.drbd.find_resource(name_)), clone_(pacemaker_.clone_of(name_)),
+          commands_(all.commands), into_(into) {}
 
     void run() {
         if (clone_ == nullptr) {
-            into_.error(
-                place(its_.id),
-                "the primitive is in no clone: only one node would have the replica",
-                fmt::format("crm configure clone ms_{0} {1} meta promotable=true notify=true "
-                            "clone-max=2",
-                            name_, its_.id));
+            into_.error(place(its_.id),
+                        "the primitive is in no clone: only one node would have the replica",
+                        commands_.make_promotable("ms_" + name_, its_.id));
             return;
         }
         check_options();
@@ -95,20 +93,20 @@ private:
     }
 
     void check_options() {
-        const auto set = [&](const char* option) {
-            return fmt::format("crm resource meta {} set {}", clone_->id, option);
+        const auto set = [&](const char* option, const char* value) {
+            return commands_.set_meta(clone_->id, option, value);
         };
         if (!clone_->is_promotable) {
             into_.error(place(clone_->id),
                         "the clone is not promotable: no node can use the device",
-                        set("promotable true"));
+                        set("promotable", "true"));
         }
         if (!cib::is_true(meta("notify"))) {
             into_.error(
                 place(clone_->id),
                 "notify is not true: the agent does not learn what happens on the other node, "
                 "and refuses to start",
-                set("notify true"));
+                set("notify", "true"));
         }
         const std::string at_once = meta("promoted-max") + meta("master-max");
         const bool is_dual = drbd_ != nullptr && net_options_of(*drbd_).allow_two_primaries;
@@ -116,7 +114,7 @@ private:
             into_.error(
                 place(clone_->id),
                 fmt::format("{} nodes are to be promoted, and drbd.conf allows one", at_once),
-                set("promoted-max 1"));
+                set("promoted-max", "1"));
         }
     }
 
@@ -129,10 +127,9 @@ private:
                 (is_promoted_role(each.role) ? promoted : other) = &each;
             }
         }
-        const std::string way_out = fmt::format(
-            "crm configure edit {}: op monitor role=Promoted interval=10s timeout=20s, op monitor "
-            "role=Unpromoted interval=20s timeout=20s",
-            its_.id);
+        const std::string way_out = commands_.set_operations(
+            its_.id, "op monitor role=Promoted interval=10s timeout=20s op monitor role=Unpromoted "
+                     "interval=20s timeout=20s");
         if (promoted == nullptr) {
             into_.error(
                 place(its_.id),
@@ -185,7 +182,7 @@ private:
                 place(its_.id),
                 fmt::format("too little time for {}: Pacemaker fences a node whose stop times out",
                             fmt::join(low, ", ")),
-                fmt::format("crm configure edit {}:{}", its_.id, way_out));
+                commands_.set_operations(its_.id, way_out.substr(1)));
         }
         check_patience();
     }
@@ -204,8 +201,8 @@ private:
                 fmt::format("promote may take {} s, and fence-peer waits that long for a lost "
                             "peer ({} s): the promotion fails before it has an answer",
                             limit_of("promote").count() / 1000, longest.count()),
-                fmt::format("crm configure edit {}: op promote timeout={}s interval=0", its_.id,
-                            longest.count() + 30));
+                commands_.set_operations(its_.id, fmt::format("op promote timeout={}s interval=0",
+                                                              longest.count() + 30)));
         }
     }
 
@@ -230,7 +227,7 @@ private:
                                   fmt::format("the constraint keeps resource {} off {}, so that "
                                               "replica is not updated",
                                               name_, node.name),
-                                  "crm configure delete " + each.id);
+                                  commands_.delete_constraint(each.id));
                 }
             }
             if (!with_disk.contains(&node) && !is_kept_from(node.name)) {
@@ -238,9 +235,7 @@ private:
                     place(clone_->id),
                     fmt::format("the clone may be started on {}, which has no section in drbd.conf",
                                 node.name),
-                    fmt::format("crm configure location {0}-not-on-{1} {0} "
-                                "resource-discovery=never -inf: {1}",
-                                clone_->id, node.name));
+                    commands_.ban(clone_->id, node.name));
             }
         }
     }
@@ -278,6 +273,7 @@ private:
     const std::string name_;
     const config::resource* const drbd_; // null: this node's drbd.conf does not have it
     const cib::collection* const clone_;
+    const status::pacemaker_commands commands_;
     findings& into_;
 };
 

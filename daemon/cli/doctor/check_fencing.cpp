@@ -154,22 +154,22 @@ bool is_fence_device(const cib::resource& each) {
     return each.agent.starts_with("stonith:");
 }
 
-void check_pacemaker_devices(const cib::configuration& pacemaker, findings& into) {
+void check_pacemaker_devices(const cib::configuration& pacemaker,
+                             status::pacemaker_commands commands, findings& into) {
     if (!pacemaker.is_on("stonith-enabled", true)) {
         const std::string name = pacemaker.said_as("stonith-enabled");
         into.error(
             "Pacemaker, " + name,
             "it is false: Pacemaker assumes that an unreachable node is dead, although it may "
             "still write",
-            fmt::format("configure a fence device, then: crm configure property {}=true", name));
+            "configure a fence device, then: " + commands.set_property(name, "true"));
     } else if (std::none_of(pacemaker.resources.begin(), pacemaker.resources.end(),
                             is_fence_device) &&
                pacemaker.properties.count("stonith-watchdog-timeout") == 0) {
         into.error(
             "Pacemaker",
             "there is no fence device: after the loss of a node nothing is started elsewhere",
-            "crm configure primitive fence-alpha stonith:fence_ipmilan params ..., one for "
-            "each node; `crm ra list stonith` names the agents");
+            commands.add_fence_device());
     }
 }
 
@@ -209,7 +209,7 @@ void check_fencing(const setup& all, findings& into) {
 
 void check_devices(const setup& all, findings& into) {
     if (all.pacemaker) {
-        check_pacemaker_devices(*all.pacemaker, into);
+        check_pacemaker_devices(*all.pacemaker, all.commands, into);
         if (!all.fencer_problem.empty()) {
             into.error("Pacemaker's fencer",
                        fmt::format("lockstepd can't use Pacemaker to fence a lost node: {}",

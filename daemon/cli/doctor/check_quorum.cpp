@@ -159,8 +159,9 @@ void check_quorum(const setup& all, findings& into) {
             into.error("Pacemaker, no-quorum-policy",
                        "it is ignore: a part of the cluster without a majority starts what runs in "
                        "the other one",
-                       "crm configure property no-quorum-policy=stop; two nodes have two_node in "
-                       "corosync.conf instead");
+                       all.commands.set_property("no-quorum-policy", "stop") +
+                           "; two nodes have two_node in "
+                           "corosync.conf instead");
         }
     }
 }

@@ -117,20 +117,20 @@ private:
     std::set<std::string> seen_;
 };
 
-void check_user(const cib::configuration& pacemaker, const cib::resource& user,
-                const std::string& device, const std::string& clone, findings& into) {
+void check_user(const cib::configuration& pacemaker, status::pacemaker_commands commands,
+                const cib::resource& user, const std::string& device, const std::string& clone,
+                findings& into) {
     const std::string top = user.parent.empty() ? user.id : user.parent;
     const std::string where = "Pacemaker, " + user.id;
     if (!leader_search(pacemaker, pacemaker.colocations).leads(clone, user.id)) {
-        into.error(
-            where, fmt::format("it uses {}, and may run where {} is not promoted", device, clone),
-            fmt::format("crm configure colocation {0}-with-{1} inf: {0} {1}:Promoted", top, clone));
+        into.error(where,
+                   fmt::format("it uses {}, and may run where {} is not promoted", device, clone),
+                   commands.colocate(top, clone));
     }
     if (!leader_search(pacemaker, pacemaker.orders).leads(clone, user.id)) {
         into.error(where,
                    fmt::format("it uses {}, and may start before {} is promoted", device, clone),
-                   fmt::format("crm configure order {0}-after-{1} Mandatory: {1}:promote {0}:start",
-                               top, clone));
+                   commands.order(top, clone));
     }
 }
 
@@ -149,7 +149,7 @@ void check_users(const setup& all, findings& into) {
         for (const cib::resource& each : all.pacemaker->resources) {
             const auto device = each.parameters.find("device");
             if (device != each.parameters.end() && devices.contains(device->second)) {
-                check_user(*all.pacemaker, each, device->second, clone->id, into);
+                check_user(*all.pacemaker, all.commands, each, device->second, clone->id, into);
             }
         }
     }

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "agent/config/tree.hpp"
+#include "agent/status/pacemaker_tool.hpp"
 #include "daemon/cli/doctor/corosync_conf.hpp"
 #include "daemon/fencing/plan.hpp"
 #include "daemon/pacemaker/cib/configuration.hpp"
@@ -62,13 +63,14 @@ struct setup {
     std::string corosync_refusal;                // why corosync does not start with it
     std::map<std::string, std::string> hosts;    // addresses that /etc/hosts gives to names
     std::optional<cib::configuration> pacemaker; // none: there is no Pacemaker
-    std::string fencer_problem;                  // why lockstepd can't ask its fencer
-    fencing::plan devices;                       // lockstepd's, to turn nodes off
-    bool accepts_no_failover = false;            // setup's plan has said so, or no service had one
-    std::set<std::string> by_lockstepd;          // resources that the daemons place
-    std::set<std::string> recorded;              // resources of which they keep a record
-    std::vector<std::string> missing_programs;   // of handlers and fencing: a sentence each
-    std::vector<file_on_disk> files;             // whose content root acts on
+    status::pacemaker_commands commands;
+    std::string fencer_problem;                // why lockstepd can't ask its fencer
+    fencing::plan devices;                     // lockstepd's, to turn nodes off
+    bool accepts_no_failover = false;          // setup's plan has said so, or no service had one
+    std::set<std::string> by_lockstepd;        // resources that the daemons place
+    std::set<std::string> recorded;            // resources of which they keep a record
+    std::vector<std::string> missing_programs; // of handlers and fencing: a sentence each
+    std::vector<file_on_disk> files;           // whose content root acts on
     std::vector<idle_unit> idle_units;
     std::vector<boot_unit> boot_units;
     std::vector<service_mount> mounts; // those of a resource are in the order of their start

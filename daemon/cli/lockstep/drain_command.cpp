@@ -85,7 +85,7 @@ private:
                     std::ranges::find(each.replicas, node_, &cluster_status::replica::node);
                 if (there != each.replicas.end() && each.promotion == "pacemaker") {
                     return fail("Pacemaker manages resource " + each.name, {},
-                                "use crm node standby " + node_);
+                                "use " + status::installed_pacemaker_commands().standby(node_));
                 }
                 if (there != each.replicas.end() && there->is_running) {
                     replicas_.emplace_back(each.name,

@@ -31,7 +31,8 @@ std::string head(const cluster_status& all) {
                                     all.majority ? "a majority is here" : "no majority is here",
                                     all.standby ? "; this node is on standby" : "");
     for (const cluster_status::voter& each : all.voters) {
-        lines += fmt::format("  {}{}{}\n", each.name,
+        lines += fmt::format("  {}{}{}{}\n", each.name,
+                             each.lacks_io_uring ? " (engines without io_uring)" : "",
                              each.votes == 1 ? "" : fmt::format(", {} votes", each.votes),
                              !each.here     ? ": its daemon is offline"
                              : each.standby ? ": on standby"

@@ -14,6 +14,8 @@
 #include "daemon/cli/lockstep_setup/actions/add_copy.hpp"
 #include "daemon/cli/lockstep_setup/add_server.hpp"
 #include "daemon/cli/lockstep_setup/new_addresses.hpp"
+#include "daemon/cli/recipe/address_choice.hpp"
+#include "daemon/cli/recipe/needs.hpp"
 #include "daemon/cli/recipe/recipe_reader.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
 #include "daemon/cli/setup/interview.hpp"
@@ -77,9 +79,9 @@ public:
 
     result<add_plan> plan() {
         for (const auto step :
-             {&add_planner::read_cluster, &add_planner::choose_device, &add_planner::read_recipe,
-              &add_planner::compare_with_manager, &add_planner::examine_server,
-              &add_planner::survey_nodes, &add_planner::check_disk,
+             {&add_planner::read_cluster, &add_planner::choose_device, &add_planner::read_address,
+              &add_planner::read_recipe, &add_planner::compare_with_manager,
+              &add_planner::examine_server, &add_planner::survey_nodes, &add_planner::check_disk,
               &add_planner::write_configuration, &add_planner::choose_certificates}) {
             if (const auto done = (this->*step)(); !done) {
                 return tl::unexpected(done.error());
@@ -139,36 +141,74 @@ private:
         return {};
     }
 
-    result<> read_recipe() {
-        const auto network = setup::network_of(how_.address, how_.interface);
-        const auto file = recipe_file(how_.recipe);
-        const auto text = file.and_then([](const auto& path) { return read_file_unchanged(path); });
-        if (!network || !text) {
-            return tl::unexpected(network ? text.error() : network.error());
+    bool has_address_step() const { return !how_.address.empty() && how_.address_agent.empty(); }
+
+    // The agent of a cloud needs no interface in the network of its address.
+    result<> read_address() {
+        if (how_.address.empty()) {
+            return {};
         }
-        address_ = {"--address", how_.resource, network->address, network->length,
-                    network->interface};
-        file_ = *file;
-        task().interface = network->interface;
-        task().network = how_.interface.empty() ? how_.address : "";
-        recipe::values known = {
-            {"resource", how_.resource},
-            {"device", "/dev/drbd" + task().minor},
-            {"directory", how_.directory.empty() ? "/srv/" + how_.resource : how_.directory},
-            {"links", recipe::links_file_of(how_.resource)},
-            {"address", network->address},
-            {"length", std::to_string(network->length)},
-            {"network", network->network},
-            {"interface", network->interface}};
-        if (!recipe::is_plain(known["directory"]) || !known["directory"].starts_with('/')) {
+        const std::string interface =
+            how_.interface.empty() && !has_address_step() ? "lo" : how_.interface;
+        return setup::network_of(how_.address, interface)
+            .map([this](const setup::service_network& it) {
+                placeholders_ = {{"address", it.address},
+                                 {"length", std::to_string(it.length)},
+                                 {"network", it.network}};
+                if (has_address_step() || !how_.interface.empty()) {
+                    address_ = {"--address", how_.resource, it.address, it.length, it.interface};
+                    placeholders_["interface"] = task().interface = it.interface;
+                    task().network = how_.interface.empty() ? how_.address : "";
+                }
+            });
+    }
+
+    result<std::string> recipe_text() {
+        return recipe_file(how_.recipe)
+            .and_then([this](const std::string& path) { return read_file_unchanged(file_ = path); })
+            .and_then([this](const std::string& bytes) {
+                return has_address_step()
+                           ? bytes
+                           : plain_text(bytes, file_).and_then([this](const std::string& text) {
+                                 return recipe::without_address_steps(text, file_,
+                                                                      how_.address_agent);
+                             });
+            })
+            .and_then([this](const std::string& text) -> result<std::string> {
+                if (has_address_step() && text.find("@address@") == std::string::npos &&
+                    !file_.starts_with("/etc/") && how_.recipe.find('/') == std::string::npos) {
+                    return fail("this recipe has no address", file_, "leave --address out");
+                }
+                return text;
+            });
+    }
+
+    result<> read_recipe() {
+        const std::string directory =
+            how_.directory.empty() ? "/srv/" + how_.resource : how_.directory;
+        if (!recipe::is_plain(directory) || !directory.starts_with('/')) {
             return fail("this is no whole path of plain characters", "--directory",
                         fmt::format("begin with /, and use only {}", recipe::plain_characters));
         }
-        return recipe::read_recipe(*text, *file, known,
-                                   [this](const std::vector<std::string>& packages) {
-                                       task().packages = packages;
-                                       return check_packages(packages);
-                                   })
+        placeholders_.insert({{"resource", how_.resource},
+                              {"device", "/dev/drbd" + task().minor},
+                              {"directory", directory},
+                              {"links", recipe::links_file_of(how_.resource)}});
+        recipe::values chosen;
+        for (const std::string& each : how_.variables) {
+            const std::size_t equals = each.find('=');
+            if (equals == std::string::npos) {
+                return fail("this is not NAME=VALUE", "--set " + printable_line(each));
+            }
+            chosen[each.substr(0, equals)] = each.substr(equals + 1);
+        }
+        const auto check = [this](const std::vector<std::string>& needs) {
+            return recipe::check_needs(task().packages = needs);
+        };
+        return recipe_text()
+            .and_then([&](const std::string& text) {
+                return recipe::read_recipe(text, file_, placeholders_, check, chosen);
+            })
             .map([this](recipe::recipe read) { made_.service = std::move(read); });
     }
 
@@ -198,10 +238,11 @@ private:
                        : fail("lockstep.conf has other services for this resource", how_.resource,
                               "take another name, or edit that file and run lockstep apply");
         }
-        if (is_for_pacemaker_ && !here_.has_crmsh) {
-            return fail("Pacemaker does not run, or crmsh is missing", {}, "apt-get install crmsh");
+        if (is_for_pacemaker_ && !here_.has_pacemaker) {
+            return fail("Pacemaker does not run on this node", {}, "systemctl start pacemaker");
         }
-        if (auto free = check_new_address(configured_, address_); !free) {
+        if (auto free = has_address_step() ? check_new_address(configured_, address_) : result<>{};
+            !free) {
             return free;
         }
         return check_directory().and_then([this] { return check_existing(); });
@@ -262,7 +303,8 @@ private:
     // A check of the service address, or of the new file system, cannot pass yet.
     result<> try_health_checks() const {
         for (const recipe::health_check& each : recipe::health_checks(made_.service)) {
-            if (each.command.find(address_.address) != std::string::npos ||
+            if ((!how_.address.empty() &&
+                 each.command.find(placeholders_.at("address")) != std::string::npos) ||
                 each.command.find(made_.service.mount().directory) != std::string::npos) {
                 continue;
             }
@@ -300,6 +342,12 @@ private:
         const bool is_current =
             existing_ == nullptr || run_to_end({{"drbdadm", "dstate", how_.resource}, {}, {}})
                                         .output.starts_with("UpToDate");
+        if (const auto able =
+                recipe::check_needs({"program mkfs." + made_.service.mount().type +
+                                     (made_.service.mount().type == "xfs" ? " xfsprogs" : "")});
+            !able && existing_ == nullptr) {
+            return able;
+        }
         return is_current ? has_file_system(disk, made_.service.mount(), how_.resource,
                                             existing_ == nullptr)
                                 .map([this](bool has_one) { made_.has_file_system = has_one; })
@@ -337,12 +385,21 @@ private:
             made_.service = recipe::without_interface(made_.service, how_.resource);
         }
         made_.warnings = differences_from(host_, replicas);
+        if (how_.address.empty() && how_.address_agent.empty()) {
+            made_.warnings.emplace_back(
+                "Without --address, Lockstep moves no address for the clients of this service");
+        }
         made_.surveys = replicas;
         made_.rehearses =
             std::ranges::none_of(all, [](const auto& each) { return each.second.is_of_0_3; });
         return problems_in(replicas).and_then([&] {
-            return check_releases(all, names_differ || made_.service.declared !=
-                                                           services::service_declarations{});
+            const bool has_needs =
+                std::ranges::any_of(task().packages, [](const std::string& each) {
+                    return recipe::need::of(each).is != recipe::need::kind::package;
+                });
+            return check_releases(all,
+                                  names_differ || has_needs ||
+                                      made_.service.declared != services::service_declarations{});
         });
     }
 
@@ -379,6 +436,7 @@ private:
               is_for_pacemaker_ ? "pacemaker" : "lockstepd",
               here_.has_certificate ? "yes" : "no"};
         it.nodes[2].name = "none";
+        it.is_beside_lockstepd = policy_.by == promotion::pacemaker;
         it.has_spare_slots = !is_for_pacemaker_ && !made_.has_file_system &&
                              std::ranges::none_of(made_.surveys, [](const auto& each) {
                                  return each.second.is_of_0_3;
@@ -421,7 +479,7 @@ private:
         if (!how_.disk.empty() && !made_.is_configured) {
             choose_replicas();
             const auto* const state = cluster_.find(how_.resource);
-            made_.needs_record = existing_ == nullptr && !is_for_pacemaker_ &&
+            made_.needs_record = existing_ == nullptr && made_.replicas.has_daemons() &&
                                  (state == nullptr || !state->recorded);
             made_.resource_text = existing_ == nullptr ? setup::resource_text(made_.replicas) : "";
         }
@@ -458,6 +516,7 @@ private:
     resource_policy policy_;
     bool is_for_pacemaker_ = false;
     doctor::address_step address_;
+    recipe::values placeholders_;
     std::string file_; // of the recipe
     std::uint64_t smallest_disk_bytes_ = UINT64_MAX;
     add_plan made_;

@@ -15,9 +15,11 @@ namespace lockstep::daemon {
 struct add_options {
     change_options change;
     std::string resource;
-    std::string recipe; // a name, or a path
-    std::string address;
-    std::string disk; // empty: the resource exists
+    std::string recipe;                 // a name, or a path
+    std::string address;                // empty: the service has none
+    std::string address_agent;          // see address_choice.hpp
+    std::vector<std::string> variables; // NAME=VALUE
+    std::string disk;                   // empty: the resource exists
     std::string interface;
     std::string directory;
     bool uses_copy = false; // the files that the resource holds replace those of this node

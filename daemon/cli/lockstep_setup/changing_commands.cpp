@@ -121,10 +121,17 @@ void add_addition(command_list& all, const std::string& host) {
         [host](const auto& how, auto& report) { return add_service(how, host, report); });
     made->add_option("RESOURCE", into->resource, "a new one, or one without services")->required();
     made->add_option("--recipe", into->recipe, "its name, or the path of its file")->required();
-    made->add_option("--address", into->address, "of the service, as 192.0.2.10/24")->required();
+    made->add_option("--address", into->address,
+                     "of the service, as 192.0.2.10/24; by default it has none");
+    made->add_option("--address-agent", into->address_agent,
+                     "moves the address in a cloud: 'PROVIDER:TYPE NAME=VALUE...'");
+    made->add_option("--set", into->variables,
+                     "NAME=VALUE: a variable of the recipe, such as fstype=xfs")
+        ->allow_extra_args(false);
     made->add_option("--disk", into->disk,
                      "for a new resource: each node that has it gets a replica");
-    made->add_option("--interface", into->interface, "by default the one in the address's network");
+    made->add_option("--interface", into->interface, "by default the one in the address's network")
+        ->needs("--address");
     made->add_option("--directory", into->directory, "for the mount; by default /srv/RESOURCE");
     made->add_flag("--use-copy", into->uses_copy,
                    "serves the files that the resource holds already");

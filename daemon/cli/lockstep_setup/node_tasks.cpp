@@ -23,6 +23,7 @@
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/cli/lockstep_setup/actions/service_files.hpp"
 #include "daemon/cli/lockstep_setup/system_units.hpp"
+#include "daemon/cli/recipe/needs.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
 #include "daemon/cli/setup/network.hpp"
 #include "daemon/cli/setup/plan.hpp"
@@ -214,11 +215,11 @@ private:
     }
 
     void survey_software() {
-        note(check_packages(task_.packages));
+        note(recipe::check_needs(task_.packages));
         for (const std::string& each : task_.packages) {
-            made_.versions[each] =
-                run_to_end({{"dpkg-query", "--show", "--showformat=${Version}", each}, {}, {}})
-                    .output;
+            if (const auto found = recipe::package_and_version_of(each); !found.first.empty()) {
+                made_.versions.insert(found);
+            }
         }
         std::istringstream names(run_to_end({{"locale", "--all-locales"}, {}, {}}).output);
         made_.locales = {std::istream_iterator<std::string>(names), {}};
@@ -327,18 +328,6 @@ private:
 
 } // namespace
 
-result<> check_packages(const std::vector<std::string>& packages) {
-    std::vector<std::string> missing;
-    std::ranges::copy_if(packages, std::back_inserter(missing), [](const std::string& each) {
-        return run_to_end(
-                   {{"dpkg-query", "--show", "--showformat=${db:Status-Status}", each}, {}, {}})
-                   .output != "installed";
-    });
-    return missing.empty() ? result<>{}
-                           : fail("packages of the recipe are missing", {},
-                                  fmt::format("apt-get install {}", fmt::join(missing, " ")));
-}
-
 result<std::string> run_task_here(const std::string& text, const setup_files& files) {
     return decoded<node_task>(text).and_then(
         [&files](const node_task& task) -> result<std::string> {
@@ -418,7 +407,7 @@ std::vector<std::string> differences_from(const std::string& first, const task_o
             missing.resize(std::min(missing.size(), named_locales_max));
             found.push_back(
                 fmt::format("{} lacks locales that {} has, such as {}. A database that uses one "
-                            "cannot be opened there: run dpkg-reconfigure locales",
+                            "cannot be opened there: generate it there",
                             node, first, fmt::join(missing, ", ")));
         }
     }

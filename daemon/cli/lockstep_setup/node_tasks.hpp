@@ -86,7 +86,5 @@ std::uint64_t size_of_disk(const std::string& path);
 std::string problems_text(const task_outcomes& all);
 // Fails with the problems of all nodes, and with their differing owners.
 result<> problems_in(const task_outcomes& all);
-// Fails with the command that installs what is missing.
-result<> check_packages(const std::vector<std::string>& packages);
 
 } // namespace lockstep::daemon

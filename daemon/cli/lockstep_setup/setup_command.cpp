@@ -81,12 +81,7 @@ result<> commission(const setup::plan& what, const setup::answers& wanted,
         .and_then([&] {
             return what.loads_clone ? setup::hand_over_to_pacemaker(wanted, host) : result<>();
         })
-        .and_then([&] {
-            // Until Pacemaker has the resource its handlers would be named as wrong.
-            return wanted.failover == "pacemaker" && !what.loads_clone
-                       ? result<>()
-                       : consult_doctor(what, wanted, host);
-        })
+        .and_then([&] { return consult_doctor(what, wanted, host); })
         .and_then([&] {
             std::cout << setup::what_comes_next(what, wanted);
             return wanted.disk_of(host).empty() ? result<>() : setup::follow_sync(wanted.resource);

@@ -1,7 +1,6 @@
 #include "daemon/cli/lockstep_setup/this_host.hpp"
 
 #include <fcntl.h>
-#include <linux/io_uring.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
@@ -15,7 +14,9 @@
 
 #include <fmt/format.h>
 
+#include "daemon/base/process/run_to_end.hpp"
 #include "kernel/base/owned_fd.hpp"
+#include "kernel/base/text_file.hpp"
 #include "kernel/tls/credentials.hpp"
 
 namespace lockstep::daemon {
@@ -70,15 +71,22 @@ bool has_fuse() {
     return ::fstat(device.get(), &found) == 0 && found.st_rdev == makedev(10, 229);
 }
 
-void check_kernel(doctor::findings& into) {
-    io_uring_params parameters = {};
-    if (!owned_fd(static_cast<int>(::syscall(SYS_io_uring_setup, 1, &parameters))).valid()) {
-        into.error(
-            "io_uring",
-            fmt::format("it is not available ({}), so no engine can start", std::strerror(errno)),
-            "set kernel.io_uring_disabled = 0; in a container, allow the io_uring calls in its "
-            "seccomp profile");
+// The policy labels drbdadm and drbdsetup, so an engine that systemd or Pacemaker starts is
+// confined.
+void check_selinux(doctor::findings& into) {
+    if (read_file_unchanged("/sys/fs/selinux/enforce").value_or("").starts_with('1') &&
+        run_to_end({{"semodule", "--list-modules"}, {}, {}, std::chrono::seconds(30)})
+                .output.find("permissive_drbd_t") == std::string::npos) {
+        into.warning("SELinux",
+                     "it is enforcing, and its domain drbd_t has no FUSE, loop devices or "
+                     "listening sockets: an "
+                     "engine that systemd or Pacemaker starts may fail",
+                     "run semanage permissive -a drbd_t");
     }
+}
+
+void check_kernel(doctor::findings& into) {
+    check_selinux(into);
     if (::access("/dev/ublk-control", F_OK) != 0 && !has_fuse()) {
         into.warning(
             "/dev/fuse",
@@ -102,7 +110,7 @@ void check_this_host(const config::document& drbd, const std::string& gets_certi
     if (!own_names.empty()) {
         check_certificates(own_names, into);
     }
-    // The in-kernel DRBD needs neither io_uring nor FUSE.
+    // The in-kernel DRBD needs no FUSE.
     if (has_resources && ::access("/proc/drbd", F_OK) != 0) {
         check_kernel(into);
     }

@@ -62,6 +62,7 @@ public:
         read_corosync();
         check_for_mistakes();
         read_pacemaker();
+        made_.commands = status::installed_pacemaker_commands();
         read_record();
         note_units();
         note_addresses();

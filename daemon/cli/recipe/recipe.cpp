@@ -18,8 +18,8 @@ namespace {
 
 using settings::statement;
 
-constexpr std::array<std::string_view, 7> known_words = {
-    "packages", "variable", "disable", "link", "file", "initialize", "services"};
+constexpr std::array<std::string_view, 8> known_words = {
+    "needs", "packages", "variable", "disable", "link", "file", "initialize", "services"};
 
 result<std::vector<statement>> statements_of(std::string_view text, const std::string& file) {
     if (text.size() > recipe_bytes_max) {
@@ -84,6 +84,17 @@ result<> take_list(const statement& of, std::vector<std::string>& into) {
     for (const std::string& each : std::span(of.words).subspan(1)) {
         into.push_back(of.name() == "disable" ? whole_unit_name(each) : each);
     }
+    return {};
+}
+
+result<> take_need(const statement& of, std::vector<std::string>& into) {
+    const auto words = std::span(of.words).subspan(1);
+    if (of.has_block || words.size() < 2 || words.size() > 4 ||
+        !std::ranges::all_of(words, is_plain) ||
+        (words[0] != "program" && words[0] != "unit" && words[0] != "agent")) {
+        return wrong_form(of, "program|unit|agent NAME [DEBIAN-PACKAGE [RPM-PACKAGE]]");
+    }
+    into.push_back(fmt::to_string(fmt::join(words, " ")));
     return {};
 }
 
@@ -194,7 +205,7 @@ result<> take(const statement& of, recipe& into) {
     if (of.name() == "file") {
         return take_file(of, into);
     }
-    return of.name() == "packages" || of.name() == "variable"
+    return of.name() == "needs" || of.name() == "packages" || of.name() == "variable"
                ? result<>{}
                : settings::unknown_word(of, known_words);
 }
@@ -218,8 +229,9 @@ result<requirements> parse_requirements(std::string_view text, const std::string
     return statements_of(text, file).and_then([](const auto& all) -> result<requirements> {
         requirements made;
         for (const statement& each : all) {
-            if (const auto taken =
-                    each.name() == "packages" ? take_list(each, made.packages) : result<>{};
+            if (const auto taken = each.name() == "packages" ? take_list(each, made.packages)
+                                   : each.name() == "needs"  ? take_need(each, made.packages)
+                                                             : result<>{};
                 !taken) {
                 return tl::unexpected(taken.error());
             }
@@ -267,6 +279,13 @@ result<std::string> fill_in_command(std::string_view text, const std::string& wh
             continue;
         }
         const auto value = known.find(name);
+        if (value == known.end() &&
+            (name == "address" || name == "length" || name == "network" || name == "interface")) {
+            return fail(fmt::format("@{}@ has no value", name), where,
+                        name == "interface" && known.contains("address")
+                            ? "give --interface"
+                            : "this recipe needs --address");
+        }
         if (value == known.end() && name != "at") {
             return fail(fmt::format("@{}@ has no value", name), where,
                         "correct the name, define it earlier by 'variable', or write @at@ for an "

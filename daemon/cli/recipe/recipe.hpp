@@ -43,8 +43,8 @@ struct variable {
 
 // What must be known before the placeholders can be filled in.
 struct requirements {
-    std::vector<std::string> packages;
-    std::vector<variable> variables; // a command may use the earlier ones
+    std::vector<std::string> packages; // and the other needs; see needs.hpp
+    std::vector<variable> variables;   // a command may use the earlier ones
 };
 
 result<requirements> parse_requirements(std::string_view text, const std::string& file);

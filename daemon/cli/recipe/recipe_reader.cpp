@@ -7,6 +7,7 @@
 #include "daemon/base/process/shell.hpp"
 #include "daemon/cli/lint/agents.hpp"
 #include "kernel/base/text_file.hpp"
+#include <algorithm>
 
 namespace lockstep::recipe {
 
@@ -15,10 +16,29 @@ namespace {
 constexpr std::chrono::seconds variable_limit{60};
 constexpr std::size_t variable_output_bytes_max = std::size_t{1} << 20U;
 
-result<> evaluate(const variable& wanted, values& known) {
+result<> check_chosen(const values& chosen, const std::vector<variable>& variables,
+                      const std::string& file) {
+    std::string names;
+    for (const variable& each : variables) {
+        names += (names.empty() ? "its variables are " : ", ") + each.name;
+    }
+    for (const auto& [name, value] : chosen) {
+        if (std::ranges::count(variables, name, &variable::name) == 0) {
+            return fail("it has no variable " + daemon::printable_line(name), file,
+                        names.empty() ? "leave --set out" : names);
+        }
+    }
+    return {};
+}
+
+result<> evaluate(const variable& wanted, const values& chosen, values& known) {
     if (known.contains(wanted.name)) {
         return fail(fmt::format("@{}@ has a value already", wanted.name), wanted.where,
                     "give the variable another name");
+    }
+    if (const auto given = chosen.find(wanted.name); given != chosen.end()) {
+        known.insert(*given);
+        return {};
     }
     const auto command = fill_in_command(wanted.command, wanted.where, known);
     if (!command) {
@@ -59,7 +79,8 @@ result<> check_steps(const std::string& text, const std::string& file) {
 
 result<recipe>
 read_recipe(const std::string& bytes, const std::string& file, values known,
-            const std::function<result<>(const std::vector<std::string>&)>& check_packages) {
+            const std::function<result<>(const std::vector<std::string>&)>& check_packages,
+            const values& chosen) {
     const auto text = plain_text(bytes, file);
     // In a recipe, the check of a whole lockstep.conf finds only comments that hide a line.
     if (const auto hidden = lint::find_mistakes(bytes, file, {}); !hidden.empty()) {
@@ -73,9 +94,11 @@ read_recipe(const std::string& bytes, const std::string& file, values known,
     std::vector<std::string> fixed = needed->packages;
     std::erase_if(fixed,
                   [](const std::string& each) { return each.find('@') != std::string::npos; });
-    result<> done = check_packages(fixed);
+    result<> done = check_chosen(chosen, needed->variables, file).and_then([&] {
+        return check_packages(fixed);
+    });
     for (const variable& each : needed->variables) {
-        done = done.and_then([&] { return evaluate(each, known); });
+        done = done.and_then([&] { return evaluate(each, chosen, known); });
     }
     return done.and_then([&] { return fill_in(*text, file, known); })
         .and_then([&](const std::string& filled) {

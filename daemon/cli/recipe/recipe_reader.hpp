@@ -9,9 +9,11 @@
 namespace lockstep::recipe {
 
 // `known`: the built-in placeholders. The commands may need the packages, so those are checked
-// first; the last call of `check_packages` also has the names with placeholders.
+// first; the last call of `check_packages` also has the names with placeholders. `chosen`
+// has values of variables, whose commands are then not run.
 result<recipe>
 read_recipe(const std::string& bytes, const std::string& file, values known,
-            const std::function<result<>(const std::vector<std::string>&)>& check_packages);
+            const std::function<result<>(const std::vector<std::string>&)>& check_packages,
+            const values& chosen = {});
 
 } // namespace lockstep::recipe

@@ -30,7 +30,7 @@ recipe without_interface(recipe what, const std::string& resource);
 
 std::string group_of(const std::string& resource);
 std::string primitive_name(const recipe& what, const std::string& resource, std::size_t step);
-// For `crm configure load`: the steps as a group on the promoted instance of `clone`.
+// In crmsh's language: the steps as a group on the promoted instance of `clone`.
 result<std::string> crm_text(const recipe& what, const std::string& resource,
                              const std::string& clone);
 

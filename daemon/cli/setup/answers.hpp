@@ -31,7 +31,9 @@ struct answers {
     std::string quorum_device{}; // [USER@]HOST
     // A pair gets the metadata of a mesh, so that it can become one while it runs.
     bool has_spare_slots = false;
+    bool is_beside_lockstepd = false; // of Pacemaker
 
+    bool has_daemons() const { return failover == "lockstepd" || is_beside_lockstepd; }
     bool is_secure() const { return secure == "yes"; }
     bool has_takeover_means() const { return !quorum_device.empty() || !nodes[0].fencing.empty(); }
     std::span<const member> members() const {

@@ -22,6 +22,7 @@
 #include "daemon/base/process/shell.hpp"
 #include "daemon/cli/setup/present_status.hpp"
 #include "daemon/config/secrets.hpp"
+#include "daemon/pacemaker/cib/cibadmin.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/text_file.hpp"
 
@@ -67,14 +68,14 @@ status::cluster_status cluster_now() {
     return present_status().value_or(status::cluster_status());
 }
 
-// Empty: all are there.
-std::string missing_daemons(const answers& wanted, const std::string& host) {
+// Empty: all of `nodes` are there.
+std::string missing_daemons(std::span<const member> nodes, const std::string& host) {
     const auto said = daemon::ask(daemon::request(), std::chrono::seconds(30));
     const auto status = nlohmann::json::parse(said ? said->text : "", nullptr, false);
     if (!status.contains("members") || status["members"].empty()) {
         return "corosync or lockstepd does not run on this node, " + host;
     }
-    if (status["members"].size() >= wanted.members().size()) {
+    if (status["members"].size() >= nodes.size()) {
         return {};
     }
     std::map<std::string, unsigned> joined;
@@ -87,7 +88,7 @@ std::string missing_daemons(const answers& wanted, const std::string& host) {
         }
     }
     std::vector<std::string> reasons;
-    for (const member& each : wanted.members()) {
+    for (const member& each : nodes) {
         if (!joined.contains(each.name)) {
             reasons.push_back(fmt::format("corosync does not reach {}: run setup there, or compare "
                                           "corosync.conf, authkey and the firewall",
@@ -105,6 +106,11 @@ bool has_record(const status::cluster_status& cluster, const std::string& resour
                        [&](const auto& each) { return each.name == resource && each.recorded; });
 }
 
+// Under Pacemaker, scripts for 0.3.0 run setup only on the nodes with a disk.
+std::span<const member> needed_daemons(const answers& wanted) {
+    return wanted.is_beside_lockstepd ? wanted.replicas() : wanted.members();
+}
+
 std::vector<command> missing_records(const answers& wanted) {
     const status::cluster_status cluster = cluster_now();
     std::vector<command> all;
@@ -112,7 +118,9 @@ std::vector<command> missing_records(const answers& wanted) {
         if (cluster.voters.empty() && node.name == cluster.self) {
             all.push_back({"lockstep", "init"});
         } else if (std::none_of(cluster.voters.begin(), cluster.voters.end(),
-                                [&](const auto& each) { return each.name == node.name; })) {
+                                [&](const auto& each) { return each.name == node.name; }) &&
+                   (&node <= &needed_daemons(wanted).back() ||
+                    cluster.members >= wanted.members().size())) {
             all.push_back({"lockstep", "add-node", node.name});
         }
     }
@@ -154,8 +162,8 @@ bool is_complete(const answers& wanted, const std::string& host) {
         wanted.disk_of(host).empty() ? replica_states{} : states_of(wanted.resource);
     return !now.has_given_up && std::ranges::count(now.disks, "DUnknown") == 0 &&
            !now.are_all("Inconsistent") &&
-           (wanted.failover != "lockstepd" ||
-            (missing_daemons(wanted, host).empty() && missing_records(wanted).empty()));
+           (!wanted.has_daemons() || (missing_daemons(needed_daemons(wanted), host).empty() &&
+                                      missing_records(wanted).empty()));
 }
 
 static result<> run_shown(const daemon::program& what, const std::string& typed) {
@@ -196,7 +204,7 @@ static result<> begin_first_sync(const answers& wanted, bool brings_data) {
     }
     const bool is_new = brings_data || now.are_all("Inconsistent");
     std::vector<command> commands;
-    if (wanted.failover == "lockstepd" && (is_new || now.disks.front() == "UpToDate")) {
+    if (wanted.has_daemons() && (is_new || now.disks.front() == "UpToDate")) {
         commands = missing_records(wanted);
     }
     if (is_new) {
@@ -218,15 +226,21 @@ result<> carry_out(const plan& what) {
 }
 
 result<> join_the_others(const plan& what, const answers& wanted, const std::string& host) {
-    const bool by_daemons = wanted.failover == "lockstepd";
+    const bool by_daemons = wanted.has_daemons();
     if (by_daemons) {
         std::string told;
+        auto voter_awaited_until = std::chrono::steady_clock::time_point::max();
         wait_for("corosync and lockstepd on all nodes", [&] {
-            const std::string missing = missing_daemons(wanted, host);
+            const auto now = std::chrono::steady_clock::now();
+            const std::string missing = missing_daemons(wanted.members(), host);
+            if (!missing.empty() && wanted.is_beside_lockstepd &&
+                missing_daemons(needed_daemons(wanted), host).empty()) {
+                voter_awaited_until = std::min(voter_awaited_until, now + std::chrono::minutes(1));
+            }
             if (std::exchange(told, missing) != missing && !missing.empty()) {
                 tell("  " + missing);
             }
-            return missing.empty();
+            return missing.empty() || now >= voter_awaited_until;
         });
         if (result<> read = run_all({{"lockstep", "reload"}}); !read) {
             return read;
@@ -237,6 +251,11 @@ result<> join_the_others(const plan& what, const answers& wanted, const std::str
     }
     if (by_daemons) {
         wait_for(wanted.nodes[0].name, [&] { return has_record(cluster_now(), wanted.resource); });
+        const auto voters = cluster_now().voters;
+        if (wanted.is_beside_lockstepd &&
+            std::ranges::count(voters, host, &status::cluster_status::voter::name) == 0) {
+            return run_all({{"lockstep", "add-node", host}});
+        }
     }
     return {};
 }
@@ -244,9 +263,8 @@ result<> join_the_others(const plan& what, const answers& wanted, const std::str
 result<> hand_over_to_pacemaker(const answers& wanted, const std::string& host) {
     const bool is_first = host == wanted.nodes[0].name;
     if (is_first) {
-        if (result<> loaded =
-                run_all({{"crm", "configure", "load", "update", pacemaker_file_of(wanted)}});
-            !loaded) {
+        tell("+ cibadmin --modify, with " + pacemaker_file_of(wanted));
+        if (result<> loaded = cib::load_definitions(pacemaker_text(wanted)); !loaded) {
             return loaded;
         }
     }
@@ -263,7 +281,7 @@ result<> hand_over_to_pacemaker(const answers& wanted, const std::string& host) 
     return runs
                ? result<>()
                : fail("Pacemaker has not promoted it within five minutes", clone,
-                      "crm status and crm_verify -LV say why; then repeat the same lockstep setup");
+                      "crm_mon -1 and crm_verify -LV say why; then repeat the same lockstep setup");
 }
 
 result<> follow_sync(const std::string& resource) {

@@ -1,4 +1,5 @@
 #include "daemon/cli/setup/interview.hpp"
+#include "daemon/base/process/installed.hpp"
 #include "daemon/cli/editing/fencing_edit.hpp"
 #include "daemon/cli/setup/plan.hpp"
 #include "daemon/cli/setup/qnetd_host.hpp"
@@ -199,7 +200,8 @@ std::string wrong_failover(const answers& so_far, const survey& here) {
                                                            : "Pacemaker's cluster has to run first";
     }
     if (so_far.failover == "lockstepd") {
-        return here.has_corosync ? "" : "that needs corosync: apt-get install corosync";
+        return here.has_corosync ? ""
+                                 : "that needs corosync: " + daemon::install_command("corosync");
     }
     return "it has to be manual, lockstepd or pacemaker";
 }
@@ -337,6 +339,10 @@ result<> interview(answers& into, const survey& here, std::istream* person, std:
                         "give one for each node with a disk, or for none");
         }
     }
+    // An earlier release, or a node without systemd, sets the resource up for Pacemaker alone.
+    into.is_beside_lockstepd =
+        into.failover == "pacemaker" && here.has_systemd &&
+        here.file(resource_file_of(into)).value_or("").find("crm-fence-peer") == std::string::npos;
     return {};
 }
 

@@ -20,6 +20,9 @@ void add_units(plan& to, const answers& wanted, const survey& here) {
         to.commands.push_back(
             {"systemctl", "enable", "--now", "corosync", "lockstepd", "lockstep-leave"});
     }
+    if (wanted.is_beside_lockstepd) {
+        to.commands.push_back({"systemctl", "enable", "--now", "lockstepd"});
+    }
     // Last, because without lockstepd this unit makes a boot wait for the peer.
     if (wanted.failover != "pacemaker" && !wanted.disk_of(here.host).empty()) {
         to.commands.push_back({"systemctl", "enable", "drbd"});
@@ -97,7 +100,7 @@ plan plan_for(const answers& wanted, const survey& here, std::vector<planned_fil
             disk, here.generation);
         made.brings_data = disk == disk_content::data;
     }
-    made.loads_clone = wanted.failover == "pacemaker" && here.has_crmsh;
+    made.loads_clone = wanted.failover == "pacemaker";
     made.lacks_failover = wanted.members().size() == 2 && here.cluster.size() <= 2 &&
                           wanted.failover != "pacemaker" && !wanted.has_takeover_means() &&
                           !here.has_takeover_means;
@@ -135,7 +138,7 @@ std::string text_of(const plan& what, const answers& wanted) {
                        wanted.is_mesh() ? fmt::format(" and {} of {}", wanted.nodes[2].disk,
                                                       wanted.nodes[2].name)
                                         : "") +
-           (what.loads_clone ? fmt::format("At last {} runs: crm configure load update {}\n",
+           (what.loads_clone ? fmt::format("At last {} loads {} into Pacemaker.\n",
                                            wanted.nodes[0].name, pacemaker_file_of(wanted))
                              : "") +
            text_of_takeover(what, wanted);
@@ -146,13 +149,9 @@ std::string what_comes_next(const plan& what, const answers& wanted) {
         "Use /dev/drbd{} where it is Primary, and never the disk below it.\n", wanted.minor);
     if (what.loads_clone) {
         return use +
-               fmt::format("Colocate your services with ms_{}:Promoted, as pacemaker.md shows.\n",
+               fmt::format("{} your services with ms_{}:Promoted, as pacemaker.md shows.\n",
+                           wanted.has_daemons() ? "Run lockstep add, or colocate" : "Colocate",
                            wanted.resource);
-    }
-    if (wanted.failover == "pacemaker") {
-        return use + fmt::format("To give it to Pacemaker, install crmsh, and on one node: crm "
-                                 "configure load update {}\nand then: lockstep doctor\n",
-                                 pacemaker_file_of(wanted));
     }
     return use + (wanted.failover == "lockstepd" ? "Give it a service by lockstep add, or in "
                                                    "/etc/lockstep.conf: see lockstep.conf(5).\n"

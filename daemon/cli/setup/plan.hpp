@@ -27,7 +27,7 @@ struct plan {
     std::vector<planned_file> files;
     std::vector<command> commands; // that need no other node
     bool brings_data = false;
-    bool loads_clone = false;    // into Pacemaker, by crmsh
+    bool loads_clone = false;    // into Pacemaker
     bool lacks_failover = false; // two nodes, of which neither can go on alone
 };
 
@@ -39,7 +39,7 @@ std::string resource_file_of(const answers& wanted);
 std::string pacemaker_file_of(const answers& wanted);
 
 std::string resource_text(const answers& wanted);
-// The promotable clone ms_NAME, for `crm configure load`.
+// The promotable clone ms_NAME, in crmsh's language.
 std::string pacemaker_text(const answers& wanted);
 
 // They end with the resource up on this node. `generation` is for data that the disk has already.

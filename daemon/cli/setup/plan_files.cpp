@@ -130,7 +130,7 @@ std::string resource_text(const answers& wanted) {
                             wanted.failover == "pacemaker" ? "on-no-quorum io-error; " : "");
     } else if (wanted.failover != "manual") {
         text += "    disk { fencing resource-and-stonith; }\n";
-        text += wanted.failover == "lockstepd"
+        text += wanted.has_daemons()
                     ? "    handlers { fence-peer \"lockstep fence-peer\"; }\n"
                     : "    handlers {\n"
                       "        fence-peer \"/usr/lib/drbd/crm-fence-peer.9.sh\";\n"
@@ -211,16 +211,20 @@ result<std::vector<planned_file>> files_for(const answers& wanted, const survey&
                         "repeat the answers that created it, or move it away");
         }
     }
-    if (wanted.failover == "lockstepd" &&
+    if (wanted.has_daemons() &&
         !has_section(here.file(settings_file).value_or(""), wanted.resource)) {
         // An existing cluster keeps its placement.
         const bool is_first = here.ports.empty() || (here.ports.size() == 1 &&
                                                      here.ports.begin()->second == wanted.resource);
-        all.push_back(
-            {settings_file,
-             fmt::format("{}\nresource {} {{\n    promotion self;\n}}\n",
-                         is_first ? "\ncommon {\n    placement spread;\n}\n" : "", wanted.resource),
-             way::append});
+        const char* const promotion =
+            wanted.is_beside_lockstepd ? "promotion pacemaker" : "promotion self";
+        const std::string common =
+            fmt::format("\ncommon {{\n    {};\n}}\n",
+                        wanted.is_beside_lockstepd ? promotion : "placement spread");
+        all.push_back({settings_file,
+                       fmt::format("{}\nresource {} {{\n    {};\n}}\n", is_first ? common : "",
+                                   wanted.resource, promotion),
+                       way::append});
     }
     return all;
 }

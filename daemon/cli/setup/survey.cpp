@@ -131,8 +131,6 @@ survey survey_of(const doctor::setup& configured) {
     here.has_pacemaker =
         configured.pacemaker &&
         daemon::run_to_end({{"cibadmin", "--query", "--scope=nodes"}, {}, {}}).good();
-    here.has_crmsh =
-        here.has_pacemaker && daemon::run_to_end({{"crm", "--version"}, {}, {}}).good();
     here.has_systemd = std::filesystem::exists("/run/systemd/system");
     const auto files = tls::find_files();
     here.has_certificate =

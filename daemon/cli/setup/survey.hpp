@@ -28,7 +28,6 @@ struct survey {
     bool has_takeover_means = false; // a quorum device or a fencing device
     bool has_corosync = false;
     bool has_pacemaker = false; // it runs
-    bool has_crmsh = false;
     bool has_systemd = false;
     bool has_certificate = false; // for TLS
     std::uint64_t generation = 0; // a random one, for data that is there already

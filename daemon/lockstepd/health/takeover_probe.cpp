@@ -62,9 +62,18 @@ takeover_probe::steps_of(const daemon::local_resource& resource) const {
                                     : std::span(resource.terms().policy.services);
 }
 
-bool takeover_probe::is_checked(const daemon::local_resource& resource) const {
+// Null unless it is about the present steps.
+const takeover_probe::finding*
+takeover_probe::finding_of(const daemon::local_resource& resource) const {
     const auto found = findings_.find(resource.name());
-    return found != findings_.end() && services::are_same(found->second.steps, steps_of(resource));
+    return found != findings_.end() && services::are_same(found->second.steps, steps_of(resource))
+               ? &found->second
+               : nullptr;
+}
+
+bool takeover_probe::is_checked(const daemon::local_resource& resource) const {
+    const finding* const found = finding_of(resource);
+    return found != nullptr && !found->is_undecided;
 }
 
 const daemon::local_resource* takeover_probe::next_due() const {
@@ -74,7 +83,7 @@ const daemon::local_resource* takeover_probe::next_due() const {
         if (!is_standby(*resource)) {
             continue;
         }
-        if (!is_checked(*resource)) {
+        if (finding_of(*resource) == nullptr) {
             return resource.get();
         }
         if (const arbiter::instant due = findings_.at(name).due_at;
@@ -111,14 +120,15 @@ void takeover_probe::go_on() {
         const services::step_check check(steps[running_->next_step],
                                          steps.first(running_->next_step));
         if (auto program = check.program()) {
-            slot_.run(*std::move(program),
-                      [this, check](const services::program_slot::program_end& end) {
-                          // A program that the daemon could not start says nothing about the step.
-                          if (!end.lacks_resources) {
-                              note(check.obstacle(end), end.how.too_late);
-                          }
-                          next_.set(std::chrono::seconds(end.lacks_resources ? 1 : 0));
-                      });
+            slot_.run(
+                *std::move(program), [this, check](const services::program_slot::program_end& end) {
+                    // A program that the daemon could not start says nothing about the step.
+                    if (!end.lacks_resources) {
+                        running_->so_far.is_undecided |= services::step_check::is_undecided(end);
+                        note(check.obstacle(end), end.how.too_late);
+                    }
+                    next_.set(std::chrono::seconds(end.lacks_resources ? 1 : 0));
+                });
             return;
         }
         note(check.obstacle(std::nullopt));
@@ -138,7 +148,9 @@ void takeover_probe::note(const std::string& reason, bool is_slow_check) {
 
 void takeover_probe::end_check() {
     finding& found = findings_[running_->resource] = std::move(running_->so_far);
-    found.due_at = now() + (found.obstacles.empty() ? check_interval : check_interval_with_faults);
+    found.due_at =
+        now() + (found.obstacles.empty() && !found.is_undecided ? check_interval
+                                                                : check_interval_with_faults);
     const arbiter::instant pause = 9 * (now() - running_->began);
     pause_until_ = now() + pause;
     running_.reset();

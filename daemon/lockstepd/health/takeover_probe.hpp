@@ -39,6 +39,7 @@ private:
         std::vector<services::service_step> steps;
         std::vector<obstacle> obstacles;
         arbiter::instant due_at = 0;
+        bool is_undecided = false;
     };
     struct running_check {
         std::string resource;
@@ -48,6 +49,7 @@ private:
     };
 
     std::span<const services::service_step> steps_of(const daemon::local_resource& resource) const;
+    const finding* finding_of(const daemon::local_resource& resource) const;
     const daemon::local_resource* next_due() const;
     void go_on();
     void note(const std::string& reason, bool is_slow_check = false);

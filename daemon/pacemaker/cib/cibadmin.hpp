@@ -22,4 +22,9 @@ enum class patched : std::uint8_t {
 };
 result<patched> apply(const std::string& patch, std::chrono::seconds limit);
 
+// Adds or updates them in one change; see definitions.hpp.
+result<> load_definitions(const std::string& text);
+// Stops and removes a resource of the top level, with its members and the constraints that name it.
+result<> remove_resource(const std::string& id);
+
 } // namespace lockstep::cib

@@ -129,7 +129,7 @@ result<std::optional<peer_constraint>> find_constraint(const configuration& in,
     if (!is_known) {
         return fail(
             fmt::format("constraint {} was not placed by the fence-peer handler", name.id()), {},
-            "remove it, or give it another name: crm configure show " + name.id());
+            "remove it, or give it another name: its id is " + name.id());
     }
     peer_constraint constraint;
     for (const expression& each : found->rules[0].expressions) {

@@ -160,7 +160,9 @@ result<> answer(const question& asked, const std::string& directory) {
         }
         auto all = nlohmann::json::object();
         for (const auto& [resource, hosts] : asked.hosts) {
-            all[resource] = forecast::forecast_for(seen, resource, hosts);
+            status::pacemaker_forecast made = forecast::forecast_for(seen, resource, hosts);
+            made.tool = status::installed_pacemaker_tool();
+            all[resource] = made;
             for (const cib::resource& each : forecast::members_of(seen.configuration, resource)) {
                 nlohmann::json member = {
                     {"id", each.id}, {"agent", each.agent}, {"meta", each.meta}};

@@ -95,6 +95,10 @@ bool step_check::may_need_data(const program_slot::program_end& end) const {
                [this](const auto& each) { return names_replicated_path(each.second); });
 }
 
+bool step_check::is_undecided(const program_slot::program_end& end) {
+    return end.printed.starts_with("lockstep-unknown:");
+}
+
 std::string step_check::obstacle(const std::optional<program_slot::program_end>& end) const {
     if (step_.address) {
         if (const result<> usable = check_owner(*step_.address).and_then([this] {
@@ -111,6 +115,10 @@ std::string step_check::obstacle(const std::optional<program_slot::program_end>&
     }
     if (end->how.too_late) {
         return fmt::format("its check has not ended within {} s", check_limit.count());
+    }
+    if (constexpr std::string_view mark = "lockstep-lacks:"; end->printed.starts_with(mark)) {
+        return daemon::printable_line(daemon::cut_at_word(
+            end->printed.substr(mark.size(), end->printed.find('\n') - mark.size()), 300));
     }
     const bool has_passed = end->how.exit_code == 0;
     if (const auto* const mount = std::get_if<mount_step>(&step_.what)) {

@@ -23,6 +23,8 @@ public:
     // Why the step could not start; empty if nothing is known against it. `end` is that of
     // program().
     std::string obstacle(const std::optional<program_slot::program_end>& end) const;
+    // The agent cannot tell yet what the step needs.
+    static bool is_undecided(const program_slot::program_end& end);
 
 private:
     bool names_replicated_path(std::string_view text) const;

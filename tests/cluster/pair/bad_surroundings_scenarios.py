@@ -9,7 +9,6 @@ import signal
 
 from harness.checks import SLOWNESS, ended, expect, until
 from harness.commands import run
-from harness.inline_programs import WITHOUT_IO_URING
 from harness.pair import log_of, run_pair
 from harness.runner import main
 
@@ -114,11 +113,11 @@ def missing_kernel_features_are_named(pair):
     pair.ready()
     beta = pair.beta
     said = beta.try_run("lockstep", "doctor").stdout
-    expect("io_uring" not in said and "fuse" not in said, said)
+    expect("SELinux" not in said and "fuse" not in said, said)
     beta.run("drbdadm", "down", "r0")
-    for command in ("lockstep doctor", "drbdadm up r0"):
-        done = beta.try_run("python3", "-c", WITHOUT_IO_URING, *command.split())
-        expect(done.returncode != 0 and "seccomp" in done.stdout, done.stdout)
+    said = beta.try_run("unshare", "-m", "sh", "-c", "mount -t tmpfs tmpfs /sys/fs && mkdir /sys/fs/selinux && "
+                        "echo 1 >/sys/fs/selinux/enforce && lockstep doctor").stdout
+    expect("SELinux" in said and "semanage permissive -a drbd_t" in said, said)
     said = beta.try_run("unshare", "-m", "sh", "-c", "mount --bind /dev/null /dev/fuse && lockstep doctor").stdout
     expect("modprobe fuse" in said, said)
     beta.run("drbdadm", "up", "r0")

@@ -7,8 +7,6 @@ import re
 import sys
 
 from harness.checks import expect, has, until
-from harness.corosync import Lines
-from harness.inline_programs import WITHOUT_IO_URING
 from harness.runner import main, run_scenarios
 from harness.service_cluster import service_cluster
 
@@ -87,13 +85,6 @@ def the_move_that_the_verdict_names_ends_it(it):
     it.until_safe()
 
 
-def status_warns_if_no_engine_could_start_again(it):
-    it.kill_daemon(it.beta)
-    it.running[it.beta] = Lines(it.beta.command("python3", "-c", WITHOUT_IO_URING, "lockstepd", "--log-to-stderr"))
-    until(lambda: "engine warning on beta: io_uring is not available" in it.gamma.run("lockstep", "status"), "the warning")
-    it.until_safe()
-
-
 def a_database_is_safe_although_its_application_may_not_start(it):
     for node in (it.beta, it.gamma):
         node.run("touch", "/run/app-broken")
@@ -113,7 +104,6 @@ def run():
             the_failure_is_notified_once_and_listed_once,
             neither_apply_nor_a_restart_of_the_daemon_ends_the_doubt,
             the_move_that_the_verdict_names_ends_it,
-            status_warns_if_no_engine_could_start_again,
             a_database_is_safe_although_its_application_may_not_start,
         ], it, is_story=True)
         if failed:

@@ -7,6 +7,7 @@
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/cli/lockstep_setup/actions/node_actions.hpp"
 #include "daemon/cli/lockstep_setup/transaction/driver.hpp"
+#include "daemon/pacemaker/cib/cibadmin.hpp"
 #include "kernel/base/file_replacement.hpp"
 
 namespace lockstep::daemon {
@@ -167,23 +168,11 @@ result<> reload_corosync::run(driver&) const {
 }
 
 result<> load_into_pacemaker::run(driver&) const {
-    return replace_file(file, text).and_then([this] {
-        return run_quietly({"crm", "configure", "load", "update", file});
-    });
+    return replace_file(file, text).and_then([this] { return cib::load_definitions(text); });
 }
 
-// The cleanup keeps the failures of a start from barring the next attempt.
 result<> remove_from_pacemaker::run(driver&) const {
-    if (!is_in_pacemaker(ids.at(0))) {
-        return {};
-    }
-    command_words removal = {"crm", "configure", "delete", "--force"};
-    removal.insert(removal.end(), ids.begin(), ids.end());
-    return run_quietly({"crm", "--wait", "resource", "stop", ids[0]})
-        .and_then([this] {
-            return run_quietly({"crm_resource", "--cleanup", "--resource", ids[0]});
-        })
-        .and_then([&removal] { return run_quietly(removal); });
+    return is_in_pacemaker(ids.at(0)) ? cib::remove_resource(ids[0]) : result<>{};
 }
 
 } // namespace lockstep::daemon

@@ -70,7 +70,7 @@ struct load_into_pacemaker {
     LOCKSTEP_FIELDS(load_into_pacemaker, file, text)
 };
 
-// Stops the first, and deletes all.
+// Stops and deletes the first; the others are its members.
 struct remove_from_pacemaker {
     static constexpr const char* name = "remove-from-pacemaker";
     std::vector<std::string> ids{};

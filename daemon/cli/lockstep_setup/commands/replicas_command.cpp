@@ -102,7 +102,7 @@ private:
         if (survey_.is_pacemakers(resource_)) {
             return fail("Pacemaker manages this resource", name_,
                         fmt::format("change its hosts as replicas.md of the manual shows, and its "
-                                    "clone by crm configure edit ms_{}",
+                                    "clone ms_{} in Pacemaker",
                                     name_));
         }
         const bool is_plain =

@@ -60,10 +60,10 @@ private:
         if (survey_.is_pacemakers(resource_)) {
             return fail(
                 "Pacemaker manages this resource", name_,
-                fmt::format("run crm --wait resource stop ms_{0}, and crm configure delete for "
-                            "that clone and its services. Then give {0} 'promotion manual' in "
-                            "lockstep.conf, apply that, and repeat the command",
-                            name_));
+                fmt::format(
+                    "run {0} for that clone and its services. Then give {1} 'promotion manual' in "
+                    "lockstep.conf, apply that, and repeat the command",
+                    status::installed_pacemaker_commands().stop_and_delete("ms_" + name_), name_));
         }
         for (const auto& [other, policy] : survey_.settings.named()) {
             for (const auto* const related : {&policy.with, &policy.after, &policy.apart}) {

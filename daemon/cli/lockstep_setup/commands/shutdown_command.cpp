@@ -35,7 +35,8 @@ result<change_plan> plan_shutdown(const cluster_survey& survey) {
     for (const auto& each : survey.configured.drbd.resources) {
         if (survey.is_pacemakers(*each)) {
             return fail("Pacemaker manages resource " + each->name, {},
-                        "run crm cluster stop --all, and then systemctl poweroff on each node");
+                        "run " + status::installed_pacemaker_commands().stop_cluster() +
+                            ", and then systemctl poweroff on each node");
         }
         add_in_stop_order(survey, each->name, stopped);
     }

@@ -82,9 +82,8 @@ private:
         }
         if (survey_.has_pacemaker()) {
             return fail("Pacemaker manages this cluster", {},
-                        fmt::format("run crm cluster join on {0}, start lockstepd there, and run "
-                                    "lockstep add-node {0}",
-                                    node_));
+                        fmt::format("{0}, start lockstepd there, and run lockstep add-node {1}",
+                                    status::installed_pacemaker_commands().join(node_), node_));
         }
         if (!survey_.configured.corosync ||
             survey_.configured.corosync->find_node(survey_.places.node) == nullptr) {

@@ -11,6 +11,7 @@
 
 #include "agent/drbdadm/handlers.hpp"
 #include "agent/drbdadm/load.hpp"
+#include "daemon/base/process/installed.hpp"
 #include "daemon/base/process/printable.hpp"
 #include "daemon/cli/lockstep_setup/actions/copy_passes.hpp"
 #include "daemon/cli/lockstep_setup/joining/admission.hpp"
@@ -140,7 +141,7 @@ private:
             });
         }
         if (!drbdadm::can_be_run("corosync")) {
-            return fail("corosync is not installed", host_, "apt-get install corosync");
+            return fail("corosync is not installed", host_, install_command("corosync"));
         }
         if (state_directory::look_into(setup_files().state_directory).value_or(std::nullopt) &&
             !was_joining) {
