@@ -24,6 +24,8 @@ function(lockstep_scenarios name seconds program)
   set_tests_properties(${name} PROPERTIES LABELS cluster TIMEOUT ${seconds})
 endfunction()
 
+set(LOCKSTEP_WITHOUT_IO_URING python3 -IS ${CMAKE_CURRENT_SOURCE_DIR}/harness/seccomp.py)
+
 # Every subdirectory with a CMakeLists.txt, in this order; below unit/ and fuzz/ one directory a room.
 file(GLOB unit_rooms CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/*/CMakeLists.txt
      ${CMAKE_CURRENT_SOURCE_DIR}/fuzz/*/CMakeLists.txt)
