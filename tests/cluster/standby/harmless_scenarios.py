@@ -134,12 +134,12 @@ def related_resources_start_together_and_as_far_as_is_safe(site):
     for node in site.alpha, site.beta:
         node.write("/etc/systemd/system/nfs-server.service", "[Service]\nExecStart=sleep infinity\n")
         node.run("systemctl", "daemon-reload")
-    site.alpha.shell("""cat >>/etc/lockstep.conf <<END
-resource r0 { promotion self; with db; services {
+    site.alpha.shell("""sed -i '/^resource r0 {/r /dev/stdin' /etc/lockstep.conf <<END
+with db; services {
     command needs { start "ls /srv/db/var && touch /run/needs"; stop "rm -f /run/needs"; monitor "test -e /run/needs"; }
     unit nfs-server.service;
     command last { start "touch /run/last"; stop "rm -f /run/last"; monitor "test -e /run/last"; }
-} }
+}
 END""")
     site.alpha.run("lockstep", "apply", "--yes", seconds=120)
     site.until_safe("r0")
@@ -157,7 +157,8 @@ def a_failover_ends_it_and_the_running_service_ends_a_failure(site):
         site.alpha.power_off()
         command.wait(lambda line: "this node has taken over" in line, 60)
     site.until_verdict("db", "The service runs on this node")
-    until(lambda: "rehearsal" not in site.beta.run("lockstep", "status"), "the failure is forgotten")
+    until(lambda: "rehearsal-failed" not in site.beta.run("lockstep", "status", "--json"), "the failure is forgotten")
+    ended(rehearse(site.beta, "--last", "--node", "beta"), 2, "has not rehearsed db")
     same(site.beta.try_run("pgrep", "-l", "systemd-nspawn|lockstep-image").stdout, "")
 
 

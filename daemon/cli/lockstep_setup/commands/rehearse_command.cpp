@@ -76,8 +76,10 @@ result<rehearsal::records> run_on(const std::string& node, const rehearse_option
     while (seen && seen->is_running) {
         seen = link.ask_one(read_rehearsals{query_ms}, node);
     }
-    if (seen && seen->records[how.resource].attempt_ms == earlier) {
-        return fail("the rehearsal was stopped", node,
+    // lockstepd removes the record of an attempt without a pass once the service runs there.
+    if (seen && (!seen->records.contains(how.resource) ||
+                 seen->records[how.resource].attempt_ms == earlier)) {
+        return fail("the rehearsal was stopped, or this node has taken over the resource", node,
                     fmt::format("see journalctl -u {} there", rehearsal::unit_name));
     }
     return seen.map([](const auto& it) { return it.records; });
