@@ -52,6 +52,9 @@ FUZZERS = {
     "daemon/cluster/store/kept_file.hpp": "store/kept_file_fuzz.cpp",
     "daemon/cluster/store/node_names.hpp": "store/node_names_fuzz.cpp",
     "daemon/supervision/messages.hpp": "supervision/messages_fuzz.cpp",
+    "daemon/services/rehearsal/record.hpp": "rehearsal/records_fuzz.cpp",
+    "daemon/cli/recipe/address_choice.hpp": "recipe/recipe_fuzz.cpp",
+    "daemon/pacemaker/cib/definitions.hpp": "cib/cib_fuzz.cpp",
     "daemon/cli/transfer/copy_record.hpp": "transfer/copy_record_fuzz.cpp",
     "daemon/base/xml/xml.hpp": "fencing/cluster_conf_fuzz.cpp",
     "kernel/control/protocol/reply.hpp": "control/message_fuzz.cpp",
@@ -101,7 +104,7 @@ PARSERS_WITHIN = {
     "kernel/wire/payload.hpp": "kernel/wire/payloads.hpp",
     "kernel/wire/state_payloads.hpp": "kernel/wire/payloads.hpp",
 }
-WITH_THREADS = ("daemon/base/loop/background_call.cpp", "kernel/host/worker_thread.cpp")
+WITH_THREADS = ("daemon/base/loop/background_call.cpp", "kernel/host/worker_thread.cpp", "kernel/host/io_threads.cpp")
 THREADS = re.compile(r"std::(j?thread|async|mutex)\b|pthread_create")
 # A program decides by values. Only people read the fields that hold a sentence.
 SENTENCE = (r"(?:(?:\.|->)(?:text|what|detail|summary|problem|remedy|refusal|obstacle)"
@@ -193,7 +196,7 @@ def check_fuzzers(files):
 
 
 def check_threads(path, lines):
-    """Threads and locks are in two files, whose tests run with ThreadSanitizer."""
+    """Threads and locks are in three files, whose tests run with ThreadSanitizer."""
     for number, line in enumerate(lines, 1):
         if THREADS.search(line):
             wrong(path, number, f"a thread outside {' and '.join(WITH_THREADS)}")

@@ -4,12 +4,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <atomic>
 #include <cstdio>
-#include <mutex>
-#include <thread>
 #include <utility>
 
+#include "daemon/base/loop/background_call.hpp"
 #include "daemon/base/loop/timer.hpp"
 #include "daemon/config/failover_times.hpp"
 #include "daemon/services/address/kernel_address.hpp"
@@ -29,8 +27,8 @@ nanoseconds now() {
     return nanoseconds(daemon::boot_time());
 }
 
-// One thread renews the lease. The other changes the kernel's network settings, and may have to
-// wait for their lock longer than a lease lasts.
+// The loop renews the lease. A background call changes the kernel's network settings, because it
+// may have to wait for their lock longer than a lease lasts.
 class guard {
 public:
     guard(services::service_address wanted, std::chrono::milliseconds lease, int lock_file)
@@ -41,14 +39,13 @@ public:
             filter_->set_deadline(daemon::boot_time()); // silent until there is a proof
         }
         const bool is_confirmed = renew_lease();
-        attach_filter();
+        note_filter(attach_filter());
         return is_confirmed || address_.is_present()
                    ? address_.set_lifetime(services::address_lifetime)
                    : result<>();
     }
 
     bool note_round() {
-        const std::lock_guard exclusive(of_record_);
         record_.last_round = std::chrono::steady_clock::now();
         record_.writer = ::getpid();
         record_.lease_ms = static_cast<std::uint32_t>(lease_.count());
@@ -61,22 +58,43 @@ public:
 
     // After an error the daemon starts this program again, which then reports it.
     [[noreturn]] void run() {
-        std::thread([this] {
-            while (renew_lifetime()) {
-                std::this_thread::sleep_for(is_reachable_ ? 750ms : 100ms);
-            }
-            ::_exit(1);
-        }).detach();
-        while (note_round()) {
+        qb_loop_t* const loop = qb_loop_create();
+        daemon::background_call call(loop);
+        daemon::loop_timer lease_round(loop, [&] {
             const nanoseconds began = now();
+            if (!note_round()) {
+                ::_exit(1);
+            }
             const nanoseconds pause =
                 std::min<nanoseconds>(lease_ / (renew_lease() ? 5 : 20), 750ms);
-            std::this_thread::sleep_for(began + pause - now());
-        }
+            lease_round.set(std::max<nanoseconds>(began + pause - now(), 1ms));
+        });
+        daemon::loop_timer network_round(loop, [&] {
+            const auto take = [&](const network_outcome& it) {
+                if (it.has_failed) {
+                    ::_exit(1);
+                }
+                if (it.filter) {
+                    note_filter(*it.filter);
+                }
+                network_round.set(is_reachable_ ? 750ms : 100ms);
+            };
+            if (call.run([this, at = proven_at_] { return renew_lifetime(at); }, take) != 0) {
+                take(renew_lifetime(proven_at_));
+            }
+        });
+        lease_round.set(0ms);
+        network_round.set(0ms);
+        qb_loop_run(loop);
         ::_exit(1);
     }
 
 private:
+    struct network_outcome {
+        bool has_failed = false;
+        std::optional<result<>> filter{}; // empty: it was not tried
+    };
+
     bool renew_lease() {
         const nanoseconds asked = now();
         if (!daemon::is_still_primary(wanted_.resource)) {
@@ -90,10 +108,12 @@ private:
         return true;
     }
 
-    void attach_filter() {
-        const result<> done = filter_.and_then(
+    result<> attach_filter() {
+        return filter_.and_then(
             [this](services::address_filter& it) { return it.attach(network_.find_interface()); });
-        const std::lock_guard exclusive(of_record_);
+    }
+
+    void note_filter(const result<>& done) {
         record_.filter_problem = {};
         if (!done) {
             done.error().text().copy(record_.filter_problem.data(),
@@ -101,16 +121,16 @@ private:
         }
     }
 
-    bool renew_lifetime() {
-        const nanoseconds age = now() - proven_at_.load();
+    // It shares only the filter with the loop, which sets the deadline in a map of the kernel.
+    network_outcome renew_lifetime(nanoseconds proven_at) {
+        network_outcome made;
+        const nanoseconds age = now() - proven_at;
         const auto left = std::chrono::floor<std::chrono::seconds>(
             services::address_renewed_within + services::address_lifetime - age);
         const bool is_confirmed = age < lease_ && left > 0s;
         if (is_confirmed) {
-            attach_filter();
-            if (!address_.set_lifetime(left)) {
-                return false;
-            }
+            made.filter = attach_filter();
+            made.has_failed = !address_.set_lifetime(left);
             (void)network_.prepare(); // the daemon's monitor does the same, and logs an error
         }
         // The clients have missed an announcement that was made without a link.
@@ -118,7 +138,7 @@ private:
         if (!std::exchange(is_reachable_, is_reachable) && is_reachable) {
             network_.announce();
         }
-        return true;
+        return made;
     }
 
     const services::service_address wanted_;
@@ -128,9 +148,8 @@ private:
     daemon::kernel_address address_{wanted_.address, wanted_.prefix, wanted_.interface};
     result<services::address_filter> filter_ = services::address_filter::load(
         settings::ip_address::from_text(wanted_.address).value_or(settings::ip_address{}));
-    std::atomic<nanoseconds> proven_at_{-nanoseconds(1h)};
+    nanoseconds proven_at_ = -1h;
     bool is_reachable_ = false;
-    std::mutex of_record_;
     services::guard_record record_;
 };
 

@@ -12,13 +12,14 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstring>
+#include <fcntl.h>
 #include <fstream>
-#include <thread>
 #include <utility>
 #include <vector>
 
 #include "daemon/config/service_settings.hpp"
 #include "daemon/services/steps/netlink_request.hpp"
+#include "kernel/base/check.hpp"
 #include "kernel/base/crc32c.hpp"
 
 namespace lockstep::services {
@@ -289,11 +290,15 @@ void address_filter::remove(const ip_address& address) {
 
 result<> address_filter::try_out() {
     return load({}).and_then([](address_filter filter) {
-        // A thread has a network namespace of its own, so the host's interfaces stay as they are.
-        int code = 0;
-        std::thread([&] {
-            code = ::unshare(CLONE_NEWNET) != 0 ? 0 : filter.attach_to(loopback_interface);
-        }).join();
+        // The trial has a network namespace of its own, so the host's interfaces stay as they are.
+        const owned_fd home(::open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC));
+        if (!home.valid() || ::setns(home.get(), CLONE_NEWNET) != 0 ||
+            ::unshare(CLONE_NEWNET) != 0) {
+            return result<>();
+        }
+        const int code = filter.attach_to(loopback_interface);
+        const bool is_back = ::setns(home.get(), CLONE_NEWNET) == 0;
+        LOCKSTEP_CHECK(is_back);
         return code == 0 ? result<>() : fail_errno(code, "cannot attach a BPF filter");
     });
 }

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <string_view>
 
+#include "daemon/pacemaker/cib/definitions.hpp"
 #include "daemon/pacemaker/cib/peer_constraint.hpp"
 #include "daemon/pacemaker/fence_handlers/disks.hpp"
 #include "daemon/pacemaker/fence_handlers/wishes.hpp"
@@ -14,6 +15,7 @@ using namespace lockstep;
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view text(reinterpret_cast<const char*>(data), size);
     fence_handlers::disks_of_proc(text, "0 1");
+    static_cast<void>(cib::xml_of_definitions(text, size % 2 == 0));
     const auto events = fence_handlers::disks_of_events(text, "r0");
     const auto wishes = fence_handlers::parse_wishes(text);
     const auto scored = scores::parse_scores(text);

@@ -2,6 +2,7 @@
 #include <cstdint>
 #include <cstdlib>
 
+#include "daemon/cli/recipe/address_choice.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
@@ -9,6 +10,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     const std::string text(reinterpret_cast<const char*>(data), size);
     static_cast<void>(recipe::parse_requirements(text, "f"));
     static_cast<void>(recipe::fill_in_command(text, "f", {{"a", "/b"}}));
+    static_cast<void>(recipe::without_address_steps(text, "f", "heartbeat:a b=c"));
+    static_cast<void>(
+        recipe::without_address_steps("services {\naddress @address@;\n}", "f", text));
     const std::string filled = recipe::fill_in(text, "f", {{"a", "/b"}}).value_or(text);
     for (const std::string& each : {filled, filled + "\nservices { mount /a /b c; }"}) {
         if (const auto read = recipe::parse_recipe(each, "f", "a")) {

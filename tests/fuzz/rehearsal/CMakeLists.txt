@@ -1,0 +1,1 @@
+lockstep_fuzz(records_fuzz SOURCES records_fuzz.cpp DEPENDS daemon/services/rehearsal)
