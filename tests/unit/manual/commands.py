@@ -16,8 +16,8 @@ from room import Programs, write
 CRMSH = "/usr/lib/python3/dist-packages/crmsh"
 CONTROL = {"&&", "||", ";", "|", "&", "(", ")"}
 REDIRECTIONS = {">", ">>", "<", ">&"}
-# Of other packages, which need not be installed here.
-UNITS_OF_OTHERS = ("postgresql", "wg-quick@")
+# Of other packages or of the reader, which need not be installed here.
+UNITS_OF_OTHERS = ("postgresql", "wg-quick@", "backup-db")
 # Programs of Debian and of the other packages that a cluster is made of: their long options are looked for.
 SYSTEM = {"apt-get", "blockdev", "chmod", "chown", "corosync-quorumtool", "cp", "crm_mon", "dd", "find", "journalctl", "lockstepd",
           "dpkg-buildpackage", "e2fsck", "ln", "mkdir", "mkfs.ext4", "mount", "rm", "rmmod", "stonith_admin", "umount", "uname", "useradd"}
@@ -75,12 +75,15 @@ def lockstep(programs: Programs, *words: str) -> str:
     if words[0] == "certificates":  # it would create a CA
         return "" if "NODE" in programs.run("lockstep", "certificates", "--help").stdout else "no NODE"
     # A text may mention these without their arguments. The last two would act on this machine.
-    if len(words) == 1 and words[0] in ("add", "invite", "join", "add-quorum-device", "add-fencing", "replicas", "grow", "retire", "shutdown", "report"):
+    if len(words) == 1 and words[0] in ("add", "invite", "join", "add-quorum-device", "add-fencing", "replicas", "grow", "retire", "shutdown", "report",
+                                        "snapshot", "rehearse"):
         usage = programs.run("lockstep", words[0], "--help").stdout
         return "" if f"lockstep {words[0]} [" in usage else usage
     if words[0] in ("fence-peer",):  # waits for the daemon
         return ""
     done = programs.run("lockstep", *(["--wait", "1"] if words[0] != "--wait" else []), *words)
+    if words[0] in ("snapshot", "rehearse"):  # they have their own codes
+        return "" if re.search("unknown resource|can't be reached", done.stdout) else done.stdout
     return "" if done.returncode in (0, 1) else done.stdout
 
 

@@ -87,11 +87,12 @@ def wireguard_conf(programs: Programs, text: str) -> str:
 
 def unit_section(programs: Programs, text: str) -> str:
     """A unit, or a drop-in for drbd.service."""
-    unit = "" if "[Service]" in text else pages.content(
+    name = "example.timer" if "[Timer]" in text else "example.service"
+    unit = "" if "[Service]" in text or "[Timer]" in text else pages.content(
         f"{programs.stage}/usr/lib/systemd/system/drbd.service")
-    path = write("example.service", unit.replace("/etc/init.d/drbd", "/bin/true") + text)
+    path = write(name, unit.replace("/etc/init.d/drbd", "/bin/true") + text)
     done = programs.run("systemd-analyze", "verify", "--man=no", path)
-    wrong = [line for line in done.stdout.splitlines() if "example.service" in line]
+    wrong = [line for line in done.stdout.splitlines() if name in line]
     return "\n".join(wrong)
 
 
@@ -156,7 +157,7 @@ KINDS = [
     (r"\A(#.*\n)*(nodelist|totem|quorum) \{", corosync_conf),
     (r"\Atable inet", nftables_conf),
     (r"\A\[Interface\]", wireguard_conf),
-    (r"\A(#.*\n)*\[(Unit|Service)\]", unit_section),
+    (r"\A(#.*\n)*\[(Unit|Service|Timer)\]", unit_section),
     (r"\A/dev/\S+ /\S* \w+ \S+ \d \d\n", fstab),
     (r"\A#!/bin/sh\n", script),
     (r"\A(mountpoint|link)\(", drbdlinks_conf),
