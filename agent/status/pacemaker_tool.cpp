@@ -131,22 +131,19 @@ std::string pacemaker_commands::ban(text clone, text node) const {
                     node),
         fmt::format("pcs -- constraint location add {} {} {} -INFINITY resource-discovery=never",
                     id, clone, node),
-        creation_of(
-            "constraints",
-            fmt::format(
-                R"(rsc_location id="{}" rsc="{}" node="{}" score="-INFINITY" resource-discovery="never")",
-                id, clone, node)));
+        creation_of("constraints", fmt::format(R"(rsc_location id="{}" rsc="{}" node="{}" )"
+                                               R"(score="-INFINITY" resource-discovery="never")",
+                                               id, clone, node)));
 }
 
 std::string pacemaker_commands::colocate(text resource, text clone) const {
     return choose(
         fmt::format("crm configure colocation {0}-with-{1} inf: {0} {1}:Promoted", resource, clone),
         fmt::format("pcs constraint colocation add {} with Promoted {}", resource, clone),
-        creation_of(
-            "constraints",
-            fmt::format(
-                R"(rsc_colocation id="{0}-with-{1}" rsc="{0}" with-rsc="{1}" with-rsc-role="Promoted" score="INFINITY")",
-                resource, clone)));
+        creation_of("constraints",
+                    fmt::format(R"(rsc_colocation id="{0}-with-{1}" rsc="{0}" with-rsc="{1}" )"
+                                R"(with-rsc-role="Promoted" score="INFINITY")",
+                                resource, clone)));
 }
 
 std::string pacemaker_commands::order(text resource, text clone) const {
@@ -156,9 +153,9 @@ std::string pacemaker_commands::order(text resource, text clone) const {
         fmt::format("pcs constraint order promote {} then start {}", clone, resource),
         creation_of(
             "constraints",
-            fmt::format(
-                R"(rsc_order id="{0}-after-{1}" first="{1}" first-action="promote" then="{0}" then-action="start")",
-                resource, clone)));
+            fmt::format(R"(rsc_order id="{0}-after-{1}" first="{1}" first-action="promote" )"
+                        R"(then="{0}" then-action="start")",
+                        resource, clone)));
 }
 
 std::string pacemaker_commands::delete_constraint(text id) const {

@@ -8,6 +8,7 @@ import subprocess
 import sys
 import time
 
+from harness import seccomp
 from harness.checks import until_with
 
 wait_until = until_with(seconds=60, interval=0.02)
@@ -87,6 +88,8 @@ class Engine:
 
     def setup(self, *words, check=True):
         program = f"{self.bench.stage}/usr/sbin/drbdsetup"
+        if words[0] == "new-resource" and self.bench.refuses_io_uring:
+            return run(*self.prefix, sys.executable, "-IS", seccomp.__file__, program, *words, env=self.environment)
         if check:
             return run(*self.prefix, program, *words, env=self.environment)
         return subprocess.run([*self.prefix, program, *words], env=self.environment, stdout=subprocess.PIPE,
@@ -132,7 +135,9 @@ class Engine:
                         continue
                 links = [os.readlink(f"/proc/{pid}/fd/{each}")
                          for each in os.listdir(f"/proc/{pid}/fd")]
-                if any("io_uring" in each for each in links):
+                with open(f"/proc/{pid}/comm", encoding="ascii") as file:
+                    is_engine = self.bench.refuses_io_uring and file.read() == "lockstep-engine\n"
+                if is_engine or any("io_uring" in each for each in links):
                     return int(pid)
         return sys.exit(f"no engine runs for {self.directory}")
 

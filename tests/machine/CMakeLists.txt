@@ -36,6 +36,11 @@ foreach(story IN ITEMS stress ublk)
   set_tests_properties(services_${story}_newest_kernel PROPERTIES LABELS services TIMEOUT 3600
                        RESOURCE_LOCK machines ENVIRONMENT LOCKSTEP_GUESTS=trixie-backports)
 endforeach()
+add_test(NAME services_stress_without_io_uring
+         COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/stress_scenarios.py ${CMAKE_BINARY_DIR}
+                 ${LOCKSTEP_KEPT}/machine-images epoll)
+set_tests_properties(services_stress_without_io_uring PROPERTIES LABELS services TIMEOUT 3600
+                     RESOURCE_LOCK machines ENVIRONMENT LOCKSTEP_GUESTS=trixie-backports)
 # By `./check machines` only.
 add_test(NAME machine_three
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/three_machines_scenarios.py ${CMAKE_BINARY_DIR}

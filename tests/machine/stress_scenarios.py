@@ -1,7 +1,9 @@
 """A connected pair under lockstepd, short of memory and beside LVM. r0 has a ublk device and a service, r1 has a loop
 device and is promoted by hand. One story.
 
-    stress_scenarios.py BUILD IMAGES     prints TAP; IMAGES is made if it is not there
+    stress_scenarios.py BUILD IMAGES [epoll]     prints TAP; IMAGES is made if it is not there
+
+With `epoll`, the machines refuse io_uring, and both resources have a loop device.
 """
 
 import sys
@@ -17,6 +19,7 @@ from harness.runner import main, run_scenarios
 
 from supervised import PROTECTED, start_daemons, until_served
 
+HAS_IO_URING = "epoll" not in sys.argv[3:]
 DISKS = ["64M", "3G"]
 MOUNTS = {"r0": "/mnt", "r1": "/srv"}
 # systemd stops a unit in which the OOM killer strikes, so the victims must not run in the unit of the test's agent.
@@ -59,7 +62,9 @@ def on_disk(machine: Machine, volume: str, file: str) -> str:
 
 
 def both_kinds_of_device_are_mounted(pair: MachinePair) -> None:
-    for minor, (name, kind) in enumerate(zip(MOUNTS, ("ublk", "loop"))):
+    for machine in () if HAS_IO_URING else pair.both:
+        machine.run("echo 2 >/proc/sys/kernel/io_uring_disabled")
+    for minor, (name, kind) in enumerate(zip(MOUNTS, ("ublk" if HAS_IO_URING else "loop", "loop"))):
         pair.configure(name, minor, f"/dev/vg/{name}", "c-min-rate 0;")
         for machine in pair.both:
             machine.run(f"lvcreate -q -L 900M -n {name} vg && drbdadm create-md {name} && "
@@ -67,6 +72,7 @@ def both_kinds_of_device_are_mounted(pair: MachinePair) -> None:
         pair.alpha.run(f"drbdadm wait-connect {name} && drbdadm new-current-uuid --clear-bitmap {name} && "
                        f"drbdadm primary {name} && mkfs.ext4 -q -E nodiscard /dev/drbd{minor}")
         expect(f"front-end:{kind}" in pair.alpha.run(f"drbdsetup status --verbose {name}"), f"{name} is no {kind} device")
+    same("io-uring:no" not in pair.alpha.run("drbdsetup status --verbose r0"), HAS_IO_URING)
     start_daemons(pair)
     pair.alpha.run("mount /dev/drbd1 /srv")
 
@@ -137,7 +143,7 @@ STORY = [both_kinds_of_device_are_mounted, buffered_writes_beyond_the_memory_rea
 
 
 def run_all() -> int:
-    build, images = sys.argv[1:]
+    build, images = sys.argv[1:3]
     package = Path(make_package(Path(build).resolve()))
     with room_with_ublk(Path(images).resolve(), package, "corosync", "multipath-tools") as room:
         return 1 if run_scenarios(STORY, MachinePair(room, package, DISKS), is_story=True) else 0

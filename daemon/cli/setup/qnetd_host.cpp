@@ -32,10 +32,14 @@ constexpr std::size_t answer_bytes_max = 16384;
 constexpr const char* check_script = R"sh(set -e
 PATH=$PATH:/usr/sbin
 db=/etc/corosync/qnetd/nssdb
-command -v corosync-qnetd-certutil >/dev/null || { echo "corosync-qnetd is not installed there"; exit 1; }
+command -v corosync-qnetd-certutil >/dev/null ||
+    { echo "corosync-qnetd is not installed there"; exit 1; }
 if [ "$(cat "$db/cluster-$1.lockstep" 2>/dev/null)" != "$2" ] &&
-    { [ -e "$db/cluster-$1.crt" ] || corosync-qnetd-tool -l -c "$1" 2>/dev/null | grep -q "Node ID"; }; then
-    echo "it serves another cluster named $1. Change cluster_name in corosync.conf and restart corosync, on one node after the other; or delete $db/cluster-$1.crt there, if that cluster is gone"
+    { [ -e "$db/cluster-$1.crt" ] ||
+        corosync-qnetd-tool -l -c "$1" 2>/dev/null | grep -q "Node ID"; }; then
+    echo "it serves another cluster named $1. Change cluster_name in corosync.conf and" \
+        "restart corosync, on one node after the other; or delete $db/cluster-$1.crt there," \
+        "if that cluster is gone"
     exit 1
 fi
 )sh";
@@ -55,7 +59,11 @@ head -c 64 /dev/urandom >noise
 certutil -R -d . -s "CN=$2" -z noise -o request
 base64 -w0 request)sh";
 constexpr const char* export_script = R"sh(cd "$1"
-sed -n 's/^lockstep //p' | { read -r authority signed; echo "$authority" | base64 -d >authority; echo "$signed" | base64 -d >signed; }
+sed -n 's/^lockstep //p' | {
+    read -r authority signed
+    echo "$authority" | base64 -d >authority
+    echo "$signed" | base64 -d >signed
+}
 certutil -A -d . -t CT,c,c -n "QNet CA" -i authority
 certutil -A -d . -t u,u,u -n "Cluster Cert" -i signed
 pk12util -d . -o keys -W "" -n "Cluster Cert")sh";

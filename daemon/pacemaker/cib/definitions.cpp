@@ -176,7 +176,8 @@ private:
         }
         const auto [option, value] = split_at('=', rest[1]);
         constraints_ += fmt::format(
-            R"(<rsc_location{}{}{}><rule{} score="-INFINITY" boolean-op="and">{}</rule></rsc_location>)",
+            R"(<rsc_location{}{}{}><rule{} score="-INFINITY" boolean-op="and">)"
+            R"({}</rule></rsc_location>)",
             attribute_text("id", id), attribute_text("rsc", rest[0]), attribute_text(option, value),
             attribute_text("id", id + "-rule"), expressions);
         return true;

@@ -33,7 +33,7 @@ PROJECTS = {"shop": (f"{NETWORK}.101", 7001), "wiki": (f"{NETWORK}.102", 7002)}
 COMPOSE = """services:
   notes:
     image: localhost/{name}
-    network_mode: host
+    ports: ["{address}:{port}:{port}"]
     stop_grace_period: 1s
     command: ["/busybox", "nc", "-ll", "-p", "{port}", "-e", "/busybox", "sh", "/data/serve"]
     volumes: ["./data:/data"]
@@ -49,14 +49,16 @@ GUEST = """<domain type='qemu'><name>vm</name><memory unit='MiB'>16</memory><os>
 <target dev='hda' bus='ide'/></disk><controller type='usb' model='none'/><memballoon model='none'/>
 <interface type='bridge'><source bridge='guests'/><model type='virtio'/><driver name='qemu'/><rom enabled='no'/></interface>
 <serial type='file'><source path='/var/log/libvirt/qemu/serial.log' append='on'/></serial></devices></domain>"""
+# /proc/sys/net belongs to the node's own network namespace, and podman turns forwarding on there.
+AFTER_BOOT = ("rm -f /usr/bin/dpkg* /usr/bin/apt* /usr/sbin/crm; mkdir -p /dev/net; mknod /dev/net/tun c 10 200; "
+              "mount --bind /proc/sys/net /proc/sys/net; mount -o remount,bind,rw /proc/sys/net; ip link add guests up type bridge")
 
 
 class PlatformSite(NewSite):
     def boot(self, *nodes):
         super().boot(*nodes)
         for node in nodes:
-            node.shell("rm -f /usr/bin/dpkg* /usr/bin/apt* /usr/sbin/crm; mkdir -p /dev/net; mknod /dev/net/tun c 10 200; "
-                       "ip link add guests up type bridge")
+            node.shell(AFTER_BOOT)
 
     def primary_of(self, name):
         return getattr(self, until(lambda: [each["name"] for each in self.resource(name).get("nodes", ()) if each["primary"]], name)[0])
@@ -103,7 +105,7 @@ def a_database_on_xfs_survives_a_power_loss(site):
     with site.without_power(primary):
         same(until(lambda: site.database.records(SERVICE_ADDRESS), "the database answers", 180), set(range(20)))
     primary.wait_for_boot()
-    primary.shell("mkdir -p /dev/net; mknod /dev/net/tun c 10 200; ip link add guests up type bridge")
+    primary.shell(AFTER_BOOT)
     site.until_safe("db")
 
 
@@ -138,7 +140,7 @@ def add_project(site, node, name, *options):
 def two_compose_projects_run_on_different_nodes(site):
     for node, name in zip((site.alpha, site.beta), PROJECTS):
         site.on([site.alpha, site.beta], lambda each: import_image(each, name))
-        text = COMPOSE.format(name=name, port=PROJECTS[name][1])
+        text = COMPOSE.format(name=name, address=PROJECTS[name][0], port=PROJECTS[name][1])
         node.write(f"/opt/{name}/data/serve", SERVE)
         for mistake, cause in ("    restart: always\n", "restart policy"), ("volumes:\n  kept:\n", "named volumes"):
             node.write(f"/opt/{name}/compose.yaml", text + mistake)
@@ -227,7 +229,8 @@ def run():
     refuse_io_uring()
     with contextlib.ExitStack() as stack:
         layers = f"{Path(sys.argv[1]).resolve()}:{server_root(PACKAGES)}"
-        cluster = stack.enter_context(BootedCluster(f"platform-{manager}", layers, ("alpha", "beta", "gamma"), token=max(TOKEN, 2000)))
+        cluster = stack.enter_context(BootedCluster(f"platform-{manager}", layers, ("alpha", "beta", "gamma"), token=max(TOKEN, 2000),
+                                                    encrypted=True))
         site = PlatformSite(cluster)
         site.manager, site.database = manager, PostgreSQL(site)
         site.add_words = f"lockstep add db --recipe postgresql --disk /dev/db --address {SERVICE_ADDRESS}/24 --yes".split()
@@ -255,6 +258,8 @@ def run():
             site, is_story=True)
         if failed:
             site.tell_all()
+            for node in site.alpha, site.beta:
+                print(node.try_run("journalctl", "--lines=60", "--unit=lockstep-compose@*", "--unit=lockstep-guest@*").stdout, file=sys.stderr)
         return 1 if failed else 0
 
 

@@ -32,7 +32,7 @@ def make_root(conf, root):
         names.append(name.replace("@.", "@r0."))
         shutil.copy(f"{conf}/systemd/{name}", f"{root}/{UNITS}/{names[-1]}")
         with open(f"{conf}/systemd/{name}", encoding="utf-8") as file:
-            programs |= set(re.findall(r"^Exec\w+=-?/(usr/sbin/\S+|etc/\S+)", file.read(), re.M))
+            programs |= set(re.findall(r"^Exec\w+=-?/(usr/sbin/\S+|usr/lib/lockstep/\S+|etc/\S+)", file.read(), re.M))
     for program in programs:
         os.makedirs(os.path.dirname(f"{root}/{program}"), exist_ok=True)
         shutil.copy("/bin/true", f"{root}/{program}")

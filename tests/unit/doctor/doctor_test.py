@@ -104,7 +104,7 @@ WRONG = [
     ("corosync", "ring0_addr: 192.0.2.1", "ring0_addr: at-home", "error", "/etc/hosts",
      "at-home is 127.0.1.1 here"),
     ("corosync", "token: 1000(.*)two_node: 1(.*)nodelist {", "token: 10000\nconsensus: 5000\\1\\2nodelist {\nnode {\nname: gamma\n"
-     "nodeid: 3\nring0_addr: 192.0.2.3\n}", "warning", "consensus is 5000 ms", "12000 ms"),
+     "nodeid: 3\nring0_addr: 192.0.2.3\n}", "warning", "consensus is 5000 ms", "12780 ms"),
     ("corosync", "token: 1000", "token: 1000\njoin: 9000", "error", "join is 9000 ms"),
     ("corosync", "transport: knet(.*)ring0_addr: 192.0.2.2",
      r"transport: udpu\1ring0_addr: 192.0.2.2\nring1_addr: 198.51.100.2", "error", "two addresses"),

@@ -1,6 +1,8 @@
 // Recipes, and the configuration that they stand for.
 #include <filesystem>
 
+#include "daemon/cli/recipe/address_choice.hpp"
+#include "daemon/cli/recipe/needs.hpp"
 #include "daemon/cli/recipe/recipe_check.hpp"
 #include "daemon/cli/recipe/recipe_reader.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
@@ -32,9 +34,13 @@ recipe::recipe filled_in(const std::filesystem::path& file) {
                             {"network", "fd00::/64"}, {"interface", "eth0"}};
     const recipe::requirements needed = recipe::parse_requirements(text, "f").value();
     for (const auto& each : needed.variables) {
-        known[each.name] = "/x";
+        known[each.name] = each.name == "project" || each.name == "data" ? "/x" : "60";
     }
-    return recipe::parse_recipe(recipe::fill_in(text, "f", known).value(), "f", "a").value();
+    const auto read = recipe::parse_recipe(recipe::fill_in(text, "f", known).value(), file, "a");
+    if (!read) {
+        fail_msg("%s", read.error().text().c_str());
+    }
+    return *read;
 }
 
 // Users have copied them as their own.
@@ -58,20 +64,49 @@ void each_shipped_recipe_serves_both_managers(void**) {
     int count = 0;
     for (const auto& file : std::filesystem::directory_iterator(RECIPES)) {
         const recipe::recipe read = filled_in(file.path());
-        contains(recipe::with_statements("", "g", "a", {read.services_text}).value(),
-                 "        address fd00::1/64 eth0;");
+        if (file.path().stem() != "libvirt") { // a guest has its own addresses
+            contains(recipe::with_statements("", "g", "a", {read.services_text}).value(),
+                     "        address fd00::1/64 eth0;");
+            contains(recipe::without_interface(read, "a").services_text, "address fd00::1/64;");
+        }
         contains(recipe::crm_text(read, "a", "ms").value(),
-                 "primitive a-3-service ocf:lockstep:service");
+                 file.path().stem() == "compose" ? "primitive a-4-service ocf:lockstep:service"
+                                                 : "primitive a-3-service ocf:lockstep:service");
         contains(recipe::node_files(read, "a", true)
                      .at("/etc/systemd/system/pacemaker.service.d/a.conf"),
                  ".service");
         assert_true(read.access.empty());
         assert_int_equal(read.declared.data_paths.size(), 1);
         assert_int_equal(recipe::health_checks(read).size(), 1);
-        contains(recipe::without_interface(read, "a").services_text, "address fd00::1/64;");
         ++count;
     }
-    assert_int_equal(count, 5);
+    assert_int_equal(count, 7);
+}
+
+void the_steps_of_an_address_are_removed_or_replaced(void**) {
+    const std::string text = "services {\nunit a;\naddress @address@/@length@;\n"
+                             "ocf lockstep:tickle {\naddress @address@;\n}\nunit b;\n}\n";
+    assert_string_equal(recipe::without_address_steps(text, "f", "")->c_str(),
+                        "services {\nunit a;\n\n\n\n\nunit b;\n}\n");
+    contains(recipe::without_address_steps(text, "f", "heartbeat:awsvip ip=@address@").value(),
+             "unit a;\n    ocf heartbeat:awsvip { ip \"@address@\"; after-settling yes; }\n\n");
+    contains(recipe::without_address_steps(text, "f", "a:b c=\"").error().text(), "no parameter");
+    contains(recipe::without_address_steps(mount_only, "f", "a:b").error().text(),
+             "no step 'address'");
+    contains(recipe::without_address_steps("services {\nunit a; address @address@;\n}", "f", "")
+                 .error()
+                 .text(),
+             "f:2: this step needs an address");
+}
+
+void a_missing_ability_is_named_with_its_package(void**) {
+    assert_true(recipe::check_needs({"program sh no-such-package"}).has_value());
+    const std::string said =
+        recipe::check_needs({"program no-such-program one", "agent heartbeat:none one"})
+            .error()
+            .text();
+    contains(said, "the program no-such-program, the agent heartbeat:none");
+    assert_true(said.ends_with("install one"));
 }
 
 void a_value_is_filled_in_only_as_a_plain_word(void**) {
@@ -205,6 +240,8 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(the_recipes_of_release_0_3_keep_their_meaning),
         cmocka_unit_test(each_shipped_recipe_serves_both_managers),
+        cmocka_unit_test(the_steps_of_an_address_are_removed_or_replaced),
+        cmocka_unit_test(a_missing_ability_is_named_with_its_package),
         cmocka_unit_test(a_value_is_filled_in_only_as_a_plain_word),
         cmocka_unit_test(a_wrong_recipe_is_refused_with_its_line),
         cmocka_unit_test(a_slip_is_refused_with_its_line),

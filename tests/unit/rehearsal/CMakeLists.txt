@@ -1,0 +1,1 @@
+lockstep_test(rehearsal_record_test SOURCES record_test.cpp DEPENDS daemon/services/rehearsal)
