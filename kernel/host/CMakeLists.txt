@@ -2,7 +2,7 @@ pkg_check_modules(LIBURING REQUIRED IMPORTED_TARGET liburing)
 pkg_check_modules(LIBZSTD REQUIRED IMPORTED_TARGET libzstd)
 
 lockstep_room(kernel/host
-  SOURCES backing_disk.cpp claims.cpp cpu_latency.cpp discard_server.cpp disk_pieces.cpp event_loop.cpp fault_injection.cpp helper_calls.cpp keeper.cpp keeper_job.cpp keeper_message.cpp keeper_operations.cpp
+  SOURCES backing_disk.cpp block_reader.cpp claims.cpp cpu_latency.cpp discard_server.cpp disk_pieces.cpp event_loop.cpp fault_injection.cpp helper_calls.cpp keeper.cpp keeper_job.cpp keeper_message.cpp keeper_operations.cpp
           keeper_process.cpp open_disk.cpp helper_run.cpp peer_link.cpp link_listener.cpp link_setup.cpp
           link_stream.cpp late_acks.cpp socket_address.cpp log_queue.cpp log_record.cpp log_writer.cpp locked_memory.cpp
           memory_growth.cpp growing_buffers.cpp growing_pools.cpp

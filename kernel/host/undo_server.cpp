@@ -15,6 +15,7 @@
 #include <fmt/format.h>
 
 #include "kernel/format/undo_file.hpp"
+#include "kernel/host/block_reader.hpp"
 #include "kernel/host/keeper_operations.hpp"
 #include "kernel/host/undo_protocol.hpp"
 
@@ -24,7 +25,7 @@ namespace {
 
 using format::undo_block_bytes;
 
-constexpr std::uint64_t undo_read_blocks = 256;
+constexpr std::uint64_t undo_read_blocks = block_reader::blocks_max;
 
 class undo_writer {
 public:
@@ -67,9 +68,14 @@ public:
         for (const block_range& each : ranges) {
             const std::uint64_t end = std::min(each.end, device_end);
             for (std::uint64_t first = each.first; done && first < end; first += undo_read_blocks) {
-                done = save_part({first, std::min(end, first + undo_read_blocks)});
+                const block_range part{first, std::min(end, first + undo_read_blocks)};
+                done = reader_.has_room_for(part) ? done : save_parts();
+                if (has_unsaved(part)) {
+                    reader_.add(part);
+                }
             }
         }
+        done = done.and_then([this] { return save_parts(); });
         if (done && room_ != room_before) {
             done = flush();
         }
@@ -202,26 +208,22 @@ private:
         return true;
     }
 
-    result<> save_part(block_range part) {
-        alignas(undo_block_bytes) static std::array<std::byte, undo_read_blocks * undo_block_bytes>
-            data;
+    bool has_unsaved(block_range part) const {
+        for (; part.first < part.end && saved_.contains(part.first); ++part.first) {
+        }
+        return part.first < part.end;
+    }
+
+    result<> save_parts() {
         std::vector<format::undo_record> records;
-        for (std::uint64_t block = part.first; block < part.end; ++block) {
-            if (!take_room(block)) {
-                continue;
-            }
-            if (records.empty()) {
-                const std::uint64_t offset = part.first * undo_block_bytes;
-                const std::uint64_t bytes = (part.end - part.first) * undo_block_bytes;
-                const ssize_t got =
-                    ::pread(disk_.get(), data.data(), bytes, static_cast<off_t>(offset));
-                if (got < static_cast<ssize_t>(std::min(bytes, header_.device_bytes - offset))) {
-                    return fail_errno(got < 0 ? errno : EIO, "the disk cannot be read");
+        const result<> read = reader_.read_all(
+            disk_.get(), header_.device_bytes, [&](std::uint64_t block, const_byte_span data) {
+                if (take_room(block)) {
+                    records.push_back(format::encode_undo_record(block, data));
                 }
-            }
-            records.push_back(format::encode_undo_record(
-                block, std::span(data).subspan((block - part.first) * undo_block_bytes,
-                                               undo_block_bytes)));
+            });
+        if (!read) {
+            return read;
         }
         const const_byte_span bytes = std::as_bytes(std::span(records));
         result<> done =
@@ -249,6 +251,7 @@ private:
     std::uint64_t room_; // in blocks
     owned_fd disk_;
     owned_fd file_;
+    block_reader reader_;
     std::unordered_set<std::uint64_t> changed_; // and not saved yet
     std::unordered_set<std::uint64_t> saved_;
     bool is_complete_ = true;
