@@ -49,24 +49,29 @@ GUEST_ROWS = {
 }
 
 
-def overview(bench):
-    """A pair and three replicas of 200 GiB, against the file that backs their Primary."""
+def device_rows(bench, hosts):
+    """A pair or three replicas of 200 GiB, against the file that backs their Primary."""
     small = (*spread(), *depth(32))
     large = ("--bs=1M", f"--size={large_volumes.BLOCKS * 4096}", *depth(8))
     loads = {"writes": ("randwrite", *small), "reads": ("randread", *small),
              "synced writes": ("randwrite", *spread(), "--fdatasync=1"), "large writes": ("write", *large)}
-    for name, count, kinds in (("pair", 2, loads), ("three replicas", 3, ["writes"])):
+    name, kinds = ("pair", loads) if len(hosts) == 2 else ("three replicas", ["writes"])
+    paths = {"ours": hosts[0].node, "disk": hosts[0].image}
+    warm_up(bench, paths["ours"])
+    seen = median_latencies(bench, **paths)
+    bench.row(f"{name}, latency", seen["ours"], "us", "the backing file", seen["disk"], None)
+    for kind in kinds:
+        seen = in_turns(bench, **{key: partial(fio, bench, path, *loads[kind]) for key, path in paths.items()})
+        bench.row(f"{name}, {kind}", seen["ours"][0], "MiB/s" if kind == "large writes" else "iops", "the backing file",
+                  seen["disk"][0], None)
+    bench.row(f"{name}, memory of an engine", max(each.memory_mib() for each in hosts), "MiB", "its bitmap",
+              (len(hosts) - 1) * large_volumes.VOLUME / 4096 / 8 / (1 << 20), None)
+
+
+def overview(bench):
+    for count in 2, 3:
         hosts = allocated(bench, f"overview-{count}", count)
-        paths = {"ours": hosts[0].node, "disk": hosts[0].image}
-        warm_up(bench, paths["ours"])
-        seen = median_latencies(bench, **paths)
-        bench.row(f"{name}, latency", seen["ours"], "us", "the backing file", seen["disk"], None)
-        for kind in kinds:
-            seen = in_turns(bench, **{key: partial(fio, bench, path, *loads[kind]) for key, path in paths.items()})
-            bench.row(f"{name}, {kind}", seen["ours"][0], "MiB/s" if kind == "large writes" else "iops", "the backing file",
-                      seen["disk"][0], None)
-        bench.row(f"{name}, memory of an engine", max(each.memory_mib() for each in hosts), "MiB", "its bitmap",
-                  (count - 1) * large_volumes.VOLUME / 4096 / 8 / (1 << 20), None)
+        device_rows(bench, hosts)
         for each in hosts:
             each.stop()
 
