@@ -20,7 +20,7 @@ HEADLINES = {
     "such writes in a second, 32 at a time": "writes of 4 KiB, 32 at a time",
     "the first sync": "the first sync",
     "a client's outage when the Primary loses power": "the Primary loses power",
-    "the same with a fencing device": "the same with a fencing device",
+    "the same with `--token 200`": "that with a token of 200 ms",
 }
 
 

@@ -15,6 +15,8 @@ from harness.matrix.pacemaker import PacemakerMatrixCluster
 from harness.matrix.rows import DETECTION, ROWS
 from harness.package import make_package, make_root
 
+import power_loss
+
 GIVEN_UP_AFTER = 75  # seconds
 RUNS_MAX = 3  # timeouts decide an outage, so it varies little
 # The fault as a row of the matrix; the goals in seconds without and with a fencing device.
@@ -77,17 +79,23 @@ def outages(bench):
 
 
 # For the manual: the fault, the topology, and the reference. Pacemaker has the fenced pair.
-USUAL = {"the Primary loses power": ("node/dies", "pair", "corosync's detection"),
-         "that with three replicas": ("node/dies", "three", "corosync's detection"),
-         "the same with a fencing device": ("node/dies", "fenced_pair", "under Pacemaker"),
+# The words of the page; then the row of the matrix and the topology, or a cluster of power_loss.py; then the reference.
+USUAL = {"the Primary loses power": (None, "a voter", "corosync's detection"),
+         "that with three replicas": (None, "three replicas", "corosync's detection"),
+         "that with a token of 200 ms": (None, "a voter, token 200", "corosync's detection"),
+         "that with two nodes and a quorum device": (None, "a quorum device", "corosync's detection"),
+         "that with a voter and a fencing device": ("node/dies", "fenced_pair", "under Pacemaker"),
          "the engine is killed": ("engine/dies", "fenced_pair", "under Pacemaker"),
          "the engine hangs": ("engine/hangs", "fenced_pair", "under Pacemaker")}
 
 
 def usual_outages(bench):
     for name, (row, topology, against) in USUAL.items():
-        took = outage(bench, lambda: under_lockstepd(bench, topology), INJECT[row])
-        other = outage(bench, lambda: under_pacemaker(bench), INJECT[row]) if against == "under Pacemaker" else DETECTION
+        if row:
+            took = outage(bench, lambda: under_lockstepd(bench, topology), INJECT[row])
+            other = outage(bench, lambda: under_pacemaker(bench), INJECT[row])
+        else:
+            took, other = power_loss.medians(bench, *power_loss.CLUSTERS[topology][:2])
         bench.row(f"outage: {name}", took, "s", against, other, None)
 
 
