@@ -57,7 +57,7 @@ def until_safe(reader):
 def the_resource_is_set_up_by_hand(reader):
     for node in reader.both:
         node.run("cp", f"{EXAMPLES}/r0.res", "/etc/drbd.d/")
-    reader.types(blocks(PAGE, "Set up the resource", "sh")[0])
+    reader.types(blocks("doc/first-pair.md", "Run a pair", "sh")[0] + blocks(PAGE, "Set up the resource", "sh")[0])
     reader.in_sync()
 
 

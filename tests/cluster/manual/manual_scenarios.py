@@ -119,7 +119,7 @@ def a_cluster_is_set_up_as_the_page_has_it(reader):
         node.write("/etc/drbd.d/global_common.conf", common)
         node.write("/etc/lockstep.conf", policy)
     prepare, enable, record = blocks("doc/failover.md", "Set up", "sh")
-    reader.types(prepare)
+    reader.types(blocks("doc/first-pair.md", "Run a pair", "sh")[0] + prepare)
     reader.types(enable, nodes)
     until(lambda: len(json.loads(reader.alpha.try_run("lockstep", "status", "--json").stdout or "{}").get("members", [])) == len(nodes),
           "the daemons see each other")

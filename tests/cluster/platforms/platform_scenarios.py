@@ -89,6 +89,8 @@ def what_is_missing_is_named_with_its_package(site):
     site.database.start(site.alpha)
     has(refused(site.alpha, *site.add_words, saying="on beta: the recipe needs"), "the program pg_lsclusters", "install postgresql-common")
     site.beta.run("mv", "/root/pg_lsclusters", "/usr/bin")
+    enforcing = "mount -t tmpfs none /sys/fs && mkdir /sys/fs/selinux && echo 1 >/sys/fs/selinux/enforce && lockstep doctor"
+    has(site.beta.try_run("unshare", "--mount", "sh", "-c", enforcing).stdout, "SELinux", "semanage permissive -a drbd_t")
     refused(site.alpha, *site.add_words[:5], "--disk", "/dev/db", saying="this recipe needs --address")
     refused(site.alpha, *site.add_words, "--set", "fs=xfs", saying="its variables are fstype, version, name")
 
