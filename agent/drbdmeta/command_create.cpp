@@ -87,10 +87,12 @@ result<bool> convert_if_wanted(const session& with, metadata& target) {
     if (target.found() == md_found::nowhere) {
         return false;
     }
-    if (with.call.initial_uuid) {
+    if (with.call.initial_uuid || with.call.device_uuid != 0) {
         return stop(10, fmt::format("{} has {} meta data, whose conversion keeps their UUIDs. "
-                                    "Leave out --initial-current-uuid, or run wipe-md first.\n",
-                                    with.call.device, name_of(other)));
+                                    "Leave out {}, or run wipe-md first.\n",
+                                    with.call.device, name_of(other),
+                                    with.call.initial_uuid ? "--initial-current-uuid"
+                                                           : "--assign-device-uuid"));
     }
     if (target.found() == md_found::at_last_known_place) {
         return stop(20, fmt::format("{} has grown, and its {} meta data are where it ended before. "
@@ -164,6 +166,9 @@ result<> write_all(const session& with, metadata& target) {
             target.block.uuids.current =
                 with.call.initial_uuid.value_or(target.block.uuids.current);
             target.block.flags |= with.call.initial_flags;
+            if (with.call.device_uuid != 0) {
+                target.block.device_uuid = with.call.device_uuid;
+            }
             with.out.print("Writing meta data...\n");
             return target.write_superblock();
         });

@@ -125,6 +125,17 @@ result<> take_initial_uuid(invocation& into, const std::string& text) {
     return {};
 }
 
+result<> take_device_uuid(invocation& into, const std::string& text) {
+    const char* const end = text.data() + text.size();
+    const auto [last, problem] = std::from_chars(text.data(), end, into.device_uuid, 16);
+    if (problem != std::errc() || last != end || into.device_uuid == 0) {
+        return stop(10, fmt::format("--assign-device-uuid {}: give a number above 0 in up to 16 "
+                                    "hexadecimal digits\n",
+                                    text));
+    }
+    return {};
+}
+
 result<> take_striping(invocation& into, std::uint64_t& field, const std::string& text,
                        unsigned shift, std::uint64_t divisor) {
     const auto value = number(text, shift);
@@ -147,6 +158,8 @@ result<> take_option(int option, const std::string& value, invocation& into,
     case 'v':
         ++into.verbosity;
         return {};
+    case 'D':
+        return take_device_uuid(into, value);
     case 'p':
         return take_peer_max_bio_size(into, value);
     case 'i':
@@ -191,7 +204,7 @@ result<> take_option(int option, const std::string& value, invocation& into,
 result<> read_options(int argc, char** argv, invocation& into, option_values& values) {
     int ignore_sanity_checks = 0;
     int dry_run = 0;
-    const std::array<option, 17> known = {{
+    const std::array<option, 18> known = {{
         {"ignore-sanity-checks", no_argument, &ignore_sanity_checks, 1},
         {"dry-run", no_argument, &dry_run, 1},
         {"tentative", no_argument, &dry_run, 1},
@@ -203,6 +216,7 @@ result<> read_options(int argc, char** argv, invocation& into, option_values& va
         {"al-stripe-size-kB", required_argument, nullptr, 'z'},
         {"initialize-bitmap", required_argument, nullptr, 'b'},
         {"initial-current-uuid", required_argument, nullptr, 'U'},
+        {"assign-device-uuid", required_argument, nullptr, 'D'},
         {"consistent", no_argument, nullptr, 'C'},
         {"uptodate", no_argument, nullptr, 'T'},
         {"peers-outdated", no_argument, nullptr, 'P'},
@@ -324,6 +338,9 @@ result<> check_combination(invocation& call, const option_values& values) {
     if ((call.initial_uuid || call.initial_flags != 0) && command != "create-md") {
         return stop(10, "--initial-current-uuid, --consistent and --uptodate are only allowed with "
                         "create-md\n");
+    }
+    if (call.device_uuid != 0 && command != "create-md") {
+        return stop(10, "--assign-device-uuid is only allowed with create-md\n");
     }
     if (!call.output_format.empty() && command != "dump-superblock") {
         return stop(10, "--output-format is only allowed with dump-superblock\n");

@@ -44,6 +44,7 @@ struct invocation {
     bool ignore_sanity_checks = false;
     int verbosity = 0;
     std::uint32_t peer_max_bio_size = 0;
+    std::uint64_t device_uuid = 0;
     std::optional<std::uint64_t> initial_uuid;
     std::uint32_t initial_flags = 0; // of the superblock
     format::al_striping striping;

@@ -58,15 +58,26 @@ std::string text_of_takeover(const plan& what, const answers& wanted) {
 std::vector<command> commands_for_disk(const std::string& resource, const disk_use& use,
                                        disk_content disk, std::uint64_t generation) {
     std::vector<command> all;
+    const bool is_v09 = use.is_in_mesh || (use.has_spare_slots && disk == disk_content::nothing);
     command create{"drbdadm", "create-md", resource};
-    if (use.is_in_mesh) {
+    // The inverse of a change knows its metadata by their UUID, so they must never lack it.
+    if (use.device_uuid != 0 || is_v09 != use.is_in_mesh) {
+        create = {"drbdmeta",
+                  use.minor,
+                  is_v09 ? "v09" : "v08",
+                  use.path,
+                  "internal",
+                  "create-md",
+                  fmt::format("--assign-device-uuid={:016X}",
+                              use.device_uuid != 0 ? use.device_uuid : generation | 1U)};
+        if (is_v09) {
+            create.emplace_back(bitmap_slots);
+        }
+    } else if (use.is_in_mesh) {
         create.push_back(std::string("--max-peers=") + bitmap_slots);
     }
-    const bool is_v09 = use.is_in_mesh || (use.has_spare_slots && disk == disk_content::nothing);
     if (disk == disk_content::nothing) {
-        all.push_back(is_v09 == use.is_in_mesh ? create
-                                               : command{"drbdmeta", use.minor, "v09", use.path,
-                                                         "internal", "create-md", bitmap_slots});
+        all.push_back(create);
     } else if (disk == disk_content::data) {
         create.insert(create.begin() + 1, "--force");
         all.push_back(create);
@@ -77,11 +88,6 @@ std::vector<command> commands_for_disk(const std::string& resource, const disk_u
         if (use.is_in_mesh) {
             all.back().emplace_back("--node-id=0");
         }
-    }
-    if (disk != disk_content::metadata && (use.device_uuid != 0 || is_v09 != use.is_in_mesh)) {
-        all.push_back(
-            {"drbdmeta", use.minor, is_v09 ? "v09" : "v08", use.path, "internal", "write-dev-uuid",
-             fmt::format("{:016X}", use.device_uuid != 0 ? use.device_uuid : generation | 1U)});
     }
     all.push_back({"drbdadm", "adjust", resource});
     return all;

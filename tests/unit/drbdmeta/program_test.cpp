@@ -256,6 +256,10 @@ void the_device_uuid_is_written_and_read(void**) {
     assert_string_equal(it.forced("read-dev-uuid").out.c_str(), "0123456789ABCDEF\n");
     assert_int_equal(it.forced("write-dev-uuid xyz").code, 10);
     assert_int_equal(it.forced("write-dev-uuid").code, 10);
+    assert_int_equal(it.forced("create-md --assign-device-uuid=a1").code, 0);
+    assert_string_equal(it.forced("read-dev-uuid").out.c_str(), "00000000000000A1\n");
+    assert_int_equal(it.forced("create-md --assign-device-uuid=0").code, 10);
+    assert_int_equal(it.forced("get-gi --assign-device-uuid=a1").code, 10);
 }
 
 void wiped_metadata_is_gone(void**) {

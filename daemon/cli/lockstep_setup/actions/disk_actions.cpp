@@ -239,12 +239,11 @@ result<> create_metadata::run(const apply_here_options& how) const {
             all.commands.push_back(meta_command(each, found->is_v09, {"wipe-md"}));
         }
         all.commands.push_back({"wipefs", "--all", each.disk});
-        all.commands.push_back(meta_command(each, slots != 0,
-                                            slots != 0
-                                                ? command_words{"create-md", std::to_string(slots)}
-                                                : command_words{"create-md"}));
-        all.commands.push_back(
-            meta_command(each, slots != 0, {"write-dev-uuid", fmt::format("{:016X}", uuid)}));
+        command_words create = {"create-md", fmt::format("--assign-device-uuid={:016X}", uuid)};
+        if (slots != 0) {
+            create.push_back(std::to_string(slots));
+        }
+        all.commands.push_back(meta_command(each, slots != 0, create));
     }
     return all.run(how);
 }
