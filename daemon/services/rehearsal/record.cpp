@@ -39,7 +39,9 @@ std::size_t rank_as_cause(std::string line) {
         words, [&line](const char* each) { return line.find(each) != line.npos; });
     // A script announces the server's own lines by one that ends with a colon.
     const bool is_heading = line.find_last_not_of(": ") + 1 != line.size();
-    return found == words.end() || is_heading ? std::string::npos
+    // systemd says this of any forking server that has not started.
+    const bool is_consequence = line.find("can't open pid file") != line.npos;
+    return found == words.end() || is_heading || is_consequence ? std::string::npos
                                               : static_cast<std::size_t>(found - words.begin());
 }
 
