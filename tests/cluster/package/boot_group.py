@@ -165,7 +165,8 @@ def without_a_majority_a_daemon_that_dies_leaves_writes_frozen(it):
     until(lambda: "no-majority" in it.alpha.try_run("lockstep", "explain", "r0", "--json").stdout, "a reason")
     expect(it.alpha.try_run("test", "-e", "/run/written").returncode != 0, "a write has ended")
     it.gamma.start()
-    until(lambda: it.alpha.try_run("test", "-e", "/run/written").returncode == 0, "writes go on", 60)
+    until(lambda: it.alpha.try_run("test", "-e", "/run/written").returncode == 0, lambda: "writes go on\n" + "".join(
+        node.try_run("sh", "-c", "lockstep status; journalctl -n 30; ps ax -o stat,wchan,cmd").stdout for node in (it.alpha, it.gamma)), 60)
 
 
 def a_node_boots_without_its_peer(it):

@@ -59,7 +59,7 @@ def a_dry_run_shows_the_plan_and_changes_nothing(it):
 
 def what_is_in_the_way_is_named_and_nothing_is_changed(it):
     before = it.beta.shell(STATE)
-    for old, new, saying in (("--recipe", "none", "one of: iscsi, mariadb, nfs, notes"), ("--disk", "/dev/none", "one or two others"),
+    for old, new, saying in (("--recipe", "none", "iscsi, libvirt, mariadb, nfs, notes"), ("--disk", "/dev/none", "one or two others"),
                              ("--address", "10.9.0.1/24", "give --interface"), ("--address", "10.78.0.100", "192.0.2.10/24"),
                              ("--address", it.beta.address + "/24", "an address of its own"), ("add", "a;b", "letters and digits"),
                              ("--address", it.gamma.address + "/24", "the address of node gamma"),
@@ -165,7 +165,7 @@ def pacemaker_gets_the_same_recipe():
         alpha.run("lockstep", "doctor")
         alpha.wait_for(disks="UpToDate/UpToDate", resource="notes", seconds=120)
         cluster.settle()
-        for words, saying in (("replicas notes alpha gamma --yes", "crm configure edit"), ("invite delta", "crm cluster join"),
+        for words, saying in (("replicas notes alpha gamma --yes", "its clone ms_notes"), ("invite delta", "crm cluster join"),
                               ("retire notes --yes", "crm configure delete"), ("shutdown --yes", "crm cluster stop")):
             refused(gamma, "lockstep", *words.split(), saying=saying)
         has(gamma.run("lockstep", "report", "/tmp/report.tar.gz", seconds=120), "The report is in")

@@ -170,7 +170,6 @@ def clients_find_all_their_data_after_a_power_loss(site):
 
 @after(postgresql_moves_from_wherever_its_files_are)
 def pacemaker_finds_the_rows_after_a_power_loss(site):
-    site.alpha.run("lockstep", "create", "pg", "--in-sync", "alpha")
     lose_alpha(site, "pg")
     until(lambda: client_sql(site, "select count(*) from t") == "2\n", "PostgreSQL has both rows", 120)
 

@@ -48,7 +48,8 @@ def a_pair_takes_one_conversation_and_keeps_the_data_that_it_has():
             screen.shows("it has to be a path below /dev")
             for question, answer in (
                     ("Its disk", "/dev/sdb1"), ("a copy", "beta"), (f"[{beta.address}]", ""), ("Its disk", "/dev/sdb1"),
-                    ("[none]", ""), ("[manual]", ""), ("yes or no [yes]", ""), ("drbdN [0]", ""), ("[7789]", "")):
+                    ("only votes, or none [none]", ""), ("third vote, or none [none]", ""), ("VALUE ...), or none [none]", ""),
+                    ("[manual]", ""), ("yes or no [yes]", ""), ("drbdN [0]", ""), ("[7789]", "")):
                 screen.answer(question, answer)
             screen.shows("Do that?")
             alpha.run("test", "!", "-e", "/etc/drbd.d/r0.res")
@@ -235,8 +236,8 @@ def it_can_be_killed_at_each_step_and_names_the_nodes_that_it_waits_for():
         status_says(alpha, "Safe: ")
         ended(alpha.try_run("e2label", "/dev/drbd0"), 0, "kept")
         ended(gamma.try_run("corosync-cmapctl", "-g", "totem.token"), 0, "2000")
-        alpha.shell("sed -i 's/cluster_name: lockstep/cluster_name: other/' /etc/corosync/corosync.conf")
-        ended(alpha.try_run(*words), 1, "totem.cluster_name is 'lockstep', and the file has 'other'")
+        alpha.shell("sed -i 's/cluster_name: .*/cluster_name: other/' /etc/corosync/corosync.conf")
+        ended(alpha.try_run(*words), 1, "totem.cluster_name is 'lockstep-", "', and the file has 'other'")
 
 
 def a_cluster_of_pacemaker_is_found_and_takes_the_resource():

@@ -13,7 +13,7 @@ from pathlib import Path
 from harness.booted import BootedCluster
 from harness.checks import expect, same, until
 from harness.corosync import TOKEN
-from harness.matrix.quorum_device import QUORUM, QuorumDevice
+from harness.matrix.quorum_device import QuorumDevice, device_section
 from harness.runner import main, run_scenarios
 from harness.servers import Site, server_root
 
@@ -206,7 +206,7 @@ def run(stage, part):
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(BootedCluster(
             f"shutdown-{part}", f"{os.path.abspath(stage)}:{server_root()}", ("alpha", "beta", "gamma")[:2 if has_device else 3],
-            quorum=QUORUM if has_device else "", token=max(TOKEN, 2000)))
+            quorum=device_section(as_setup=False) if has_device else "", token=max(TOKEN, 2000)))
         if has_device:
             device = QuorumDevice(cluster)
             stack.callback(device.stop)

@@ -157,9 +157,10 @@ def a_failover_ends_it_and_the_running_service_ends_a_failure(site):
         site.alpha.power_off()
         command.wait(lambda line: "this node has taken over" in line, 60)
     site.until_verdict("db", "The service runs on this node")
-    until(lambda: "rehearsal-failed" not in site.beta.run("lockstep", "status", "--json"), "the failure is forgotten")
+    until(lambda: "rehearsal fault" not in site.beta.run("lockstep", "status"), "the failure is forgotten")
     ended(rehearse(site.beta, "--last", "--node", "beta"), 2, "has not rehearsed db")
-    same(site.beta.try_run("pgrep", "-l", "systemd-nspawn|lockstep-image").stdout, "")
+    same(site.beta.run("ps", "-e", "-o", "comm=").count("systemd-nspawn"), 0)
+    same(site.beta.try_run("pgrep", "-l", "lockstep-image").stdout, "")
 
 
 def run():
