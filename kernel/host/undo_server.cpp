@@ -216,7 +216,7 @@ private:
 
     result<> save_parts() {
         std::vector<format::undo_record> records;
-        const result<> read = reader_.read_all(
+        result<> read = reader_.read_all(
             disk_.get(), header_.device_bytes, [&](std::uint64_t block, const_byte_span data) {
                 if (take_room(block)) {
                     records.push_back(format::encode_undo_record(block, data));

@@ -41,8 +41,9 @@ std::size_t rank_as_cause(std::string line) {
     const bool is_heading = line.find_last_not_of(": ") + 1 != line.size();
     // systemd says this of any forking server that has not started.
     const bool is_consequence = line.find("can't open pid file") != line.npos;
-    return found == words.end() || is_heading || is_consequence ? std::string::npos
-                                              : static_cast<std::size_t>(found - words.begin());
+    return found == words.end() || is_heading || is_consequence
+               ? std::string::npos
+               : static_cast<std::size_t>(found - words.begin());
 }
 
 } // namespace

@@ -26,7 +26,7 @@ void the_cause_is_the_likeliest_line_of_the_log(void**) {
     const outcome failed{.problem = "it did not start",
                          .log = "Error: the server says:\nWarning: could not raise a limit\n"
                                 "FATAL: invalid value for lc_messages\n"
-"Can't open PID file /run/a.pid: No such file or directory\n"};
+                                "Can't open PID file /run/a.pid: No such file or directory\n"};
     assert_string_equal(failed.cause().c_str(),
                         "it did not start; its log says: FATAL: invalid value for lc_messages");
     const outcome silent{.problem = "it did not start", .log = "starting\n"};
