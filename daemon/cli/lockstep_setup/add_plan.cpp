@@ -342,7 +342,7 @@ private:
         const bool is_current =
             existing_ == nullptr || run_to_end({{"drbdadm", "dstate", how_.resource}, {}, {}})
                                         .output.starts_with("UpToDate");
-        if (const auto able =
+        if (auto able =
                 recipe::check_needs({"program mkfs." + made_.service.mount().type +
                                      (made_.service.mount().type == "xfs" ? " xfsprogs" : "")});
             !able && existing_ == nullptr) {

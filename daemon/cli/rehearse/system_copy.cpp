@@ -153,7 +153,7 @@ result<> configure_boot(const std::string& root) {
 } // namespace
 
 result<std::string> copy_system(const std::string& directory) {
-    const std::string root = directory + "/root";
+    std::string root = directory + "/root";
     return directories_of_system().and_then([&](const std::vector<std::string>& all) {
         result<> done = ::mount("tmpfs", directory.c_str(), "tmpfs", 0, "mode=0700") == 0
                             ? result<>{}

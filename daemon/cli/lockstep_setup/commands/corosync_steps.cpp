@@ -1,5 +1,7 @@
 #include "daemon/cli/lockstep_setup/commands/corosync_steps.hpp"
 
+#include <fmt/format.h>
+
 #include "daemon/cli/lockstep_setup/actions/resource_actions.hpp"
 
 namespace lockstep::daemon {
@@ -14,7 +16,7 @@ corosync_steps(const std::map<std::string, read_node::answer>& members, const st
     for (const auto& [node, its] : members) {
         const auto content = edit(its.corosync_conf.bytes);
         if (!content) {
-            return fail(content.error().what, path + " on " + node);
+            return fail(content.error().what, fmt::format("{} on {}", path, node));
         }
         nodes.push_back(node);
         edited.files[node] = {{path, {*content}, node_file::same_mode}};
