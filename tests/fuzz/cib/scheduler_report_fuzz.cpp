@@ -16,7 +16,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         if (!report) {
             continue;
         }
-        forecast::evidence seen{{}, *report, {{"a", *report}}, {}, {{"a", {"power"}}}};
+        forecast::evidence seen{{}, *report, {{"a", *report}}, {}, false, {{"a", {"power"}}}};
         seen.configuration.resources.push_back({"p", "", {{"drbd_resource", "r0"}}, {}, {}, "c"});
         seen.configuration.collections.push_back({"c", true, true, {}, {}});
         const auto made = forecast::forecast_for(seen, "r0", {"a", "b"});
