@@ -8,7 +8,7 @@
 
 #include "daemon/cli/doctor/checks.hpp"
 #include "daemon/cli/doctor/drbd_options.hpp"
-#include "daemon/cli/doctor/duration.hpp"
+#include "daemon/pacemaker/cib/duration.hpp"
 
 namespace lockstep::doctor {
 
@@ -123,7 +123,8 @@ private:
         const cib::operation* promoted = nullptr;
         const cib::operation* other = nullptr;
         for (const cib::operation& each : its_.operations) {
-            if (each.name == "monitor" && duration_of(each.interval).value_or(seconds(1)).count()) {
+            if (each.name == "monitor" &&
+                cib::duration_of(each.interval).value_or(seconds(1)).count()) {
                 (is_promoted_role(each.role) ? promoted : other) = &each;
             }
         }
@@ -151,19 +152,19 @@ private:
     }
 
     static bool is_same_interval(const cib::operation& one, const cib::operation& other) {
-        const auto time = duration_of(one.interval);
-        return time ? time == duration_of(other.interval) : one.interval == other.interval;
+        const auto time = cib::duration_of(one.interval);
+        return time ? time == cib::duration_of(other.interval) : one.interval == other.interval;
     }
 
     milliseconds limit_of(std::string_view action) const {
         for (const cib::operation& each : its_.operations) {
             if (each.name == action && !each.timeout.empty()) {
-                return duration_of(each.timeout).value_or(milliseconds::max());
+                return cib::duration_of(each.timeout).value_or(milliseconds::max());
             }
         }
         const std::string common = value_in(pacemaker_.operation_defaults, "timeout");
         return common.empty() ? limit_unless_said
-                              : duration_of(common).value_or(milliseconds::max());
+                              : cib::duration_of(common).value_or(milliseconds::max());
     }
 
     void check_limits() {

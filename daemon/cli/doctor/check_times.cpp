@@ -2,7 +2,7 @@
 
 #include "daemon/cli/doctor/checks.hpp"
 #include "daemon/cli/doctor/drbd_options.hpp"
-#include "daemon/cli/doctor/duration.hpp"
+#include "daemon/pacemaker/cib/duration.hpp"
 
 namespace lockstep::doctor {
 
@@ -43,8 +43,9 @@ void check_patience(const setup& all, const config::resource& resource, findings
     }
     const auto set = all.pacemaker->properties.find("stonith-timeout");
     constexpr milliseconds usual = seconds(60);
-    const milliseconds shot =
-        set != all.pacemaker->properties.end() ? duration_of(set->second).value_or(usual) : usual;
+    const milliseconds shot = set != all.pacemaker->properties.end()
+                                  ? cib::duration_of(set->second).value_or(usual)
+                                  : usual;
     const seconds patience = patience_of(command).for_peer;
     if (patience <= shot) {
         into.warning(resource.start.text(),

@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "daemon/base/process/run_to_end.hpp"
-#include "daemon/cli/doctor/duration.hpp"
+#include "daemon/pacemaker/cib/duration.hpp"
 #include "daemon/services/rehearsal/record.hpp"
 #include "daemon/services/steps/pacemaker_steps.hpp"
 #include "kernel/base/text_file.hpp"
@@ -107,7 +107,7 @@ std::vector<member> members_in_pacemaker(const std::string& resource, const std:
     for (service_step& each : all.back().steps) {
         constexpr std::chrono::seconds pacemakers_default{20};
         each.start_limit = std::chrono::ceil<std::chrono::seconds>(
-            doctor::duration_of(limits[each.name]).value_or(pacemakers_default));
+            cib::duration_of(limits[each.name]).value_or(pacemakers_default));
     }
     return all;
 }

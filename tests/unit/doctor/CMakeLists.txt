@@ -1,4 +1,4 @@
-lockstep_test(corosync_conf_test SOURCES corosync_conf_test.cpp DEPENDS daemon/cli/doctor)
+lockstep_test(corosync_conf_test SOURCES corosync_conf_test.cpp DEPENDS daemon/cli/doctor daemon/pacemaker/cib)
 lockstep_test(corosync_refusal_test SOURCES corosync_refusal_test.cpp DEPENDS daemon/cli/doctor)
 foreach(subject doctor examples)
   lockstep_program_test(${subject} TIMEOUT 900

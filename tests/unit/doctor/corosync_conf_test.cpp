@@ -2,7 +2,7 @@
 #include <string>
 
 #include "daemon/cli/doctor/corosync_conf.hpp"
-#include "daemon/cli/doctor/duration.hpp"
+#include "daemon/pacemaker/cib/duration.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -53,10 +53,10 @@ void what_is_wrong_has_its_place(void**) {
 }
 
 void pacemakers_times_have_units(void**) {
-    assert_int_equal(duration_of("20")->count(), 20'000);
-    assert_int_equal(duration_of("2min")->count(), 120'000);
-    assert_int_equal(duration_of("500ms")->count(), 500);
-    assert_false(duration_of("PT1M") || duration_of("") || duration_of("5 parsec"));
+    assert_int_equal(cib::duration_of("20")->count(), 20'000);
+    assert_int_equal(cib::duration_of("2min")->count(), 120'000);
+    assert_int_equal(cib::duration_of("500ms")->count(), 500);
+    assert_false(cib::duration_of("PT1M") || cib::duration_of("") || cib::duration_of("5 parsec"));
 }
 
 } // namespace

@@ -1,4 +1,4 @@
-#include "daemon/cli/doctor/duration.hpp"
+#include "daemon/pacemaker/cib/duration.hpp"
 
 #include <algorithm>
 #include <array>
@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <utility>
 
-namespace lockstep::doctor {
+namespace lockstep::cib {
 
 std::optional<std::chrono::milliseconds> duration_of(std::string_view text) {
     // As Pacemaker reads them, in ms.
@@ -32,4 +32,4 @@ std::optional<std::chrono::milliseconds> duration_of(std::string_view text) {
                                : std::nullopt;
 }
 
-} // namespace lockstep::doctor
+} // namespace lockstep::cib
