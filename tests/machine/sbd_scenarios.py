@@ -3,11 +3,12 @@
     sbd_scenarios.py BUILD IMAGES     prints TAP; IMAGES is made if it is not there
 """
 
+import contextlib
 import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from harness.checks import has, same, until
+from harness.checks import Failed, has, same, until
 from harness.corosync import FEWER_TOKENS
 from harness.machine.machine_pair import UNIT_FILES, guest_suite, install, room_for
 from harness.machine.service_story import PATIENCE
@@ -52,7 +53,7 @@ clone ms_r0 drbd_r0 meta promotable=true notify=true
 primitive data Filesystem params device=/dev/drbd0 directory=/mnt fstype=ext4 op start timeout=120s interval=0
 colocation with-r0 inf: data ms_r0:Promoted
 order after-r0 ms_r0:promote data:start
-property stonith-enabled=true stonith-watchdog-timeout={2 * WATCHDOG_S}"""
+property stonith-enabled=true stonith-timeout={3 * WATCHDOG_S} stonith-watchdog-timeout={2 * WATCHDOG_S}"""
 
 
 def on(machines, work):
@@ -65,7 +66,7 @@ def until_safe(machine):
 
 
 def server(*among):
-    return until(lambda: next((each for each in among if each.try_run("mountpoint -q /mnt")[0] == 0), None), "it is mounted", 900)
+    return until(lambda: next((each for each in among if each.try_run("mountpoint -q /mnt")[0] == 0), None), "it is mounted", 400)
 
 
 def the_verdict_counts_on_the_watchdog(alpha, beta, gamma):
@@ -111,7 +112,9 @@ def run_all():
         failed = run_scenarios([the_verdict_counts_on_the_watchdog, an_isolated_primary_is_reset_before_the_other_node_takes_over],
                                *machines, is_story=True)
         for each in machines[:2] if failed else ():
-            print(each.console()[-1500:], each.try_run("lockstep status all; crm_mon -1; journalctl -n 40 -u sbd -u lockstepd")[1])
+            print(each.console()[-1500:])
+            with contextlib.suppress(Failed):  # its watchdog may have ended it
+                print(each.try_run("lockstep status all; crm_mon -1; journalctl -n 60 -u sbd -u lockstepd -u pacemaker")[1])
         return 1 if failed else 0
 
 

@@ -3,6 +3,7 @@
 #include <regex.h>
 
 #include <algorithm>
+#include <cstring>
 #include <map>
 #include <span>
 #include <sstream>
@@ -11,6 +12,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/pacemaker/cib/duration.hpp"
 #include "kernel/base/crc32c.hpp"
 
 namespace lockstep::forecast {
@@ -70,6 +72,20 @@ bool has_watchdog(const cib::configuration& all) {
            timeout->second.find_first_of("123456789") != std::string::npos;
 }
 
+// Before Pacemaker 2.1.8, the fencer gives up after 1.2 times stonith-timeout, also while it waits
+// for a watchdog. Each repetition then fails in the same way.
+bool gives_up_before_watchdog(const cib::configuration& all) {
+    const auto value = [&all](const char* name) {
+        const auto found = all.properties.find(name);
+        return found != all.properties.end() ? found->second : "";
+    };
+    const auto watchdog = cib::duration_of(value("stonith-watchdog-timeout"));
+    const auto limit =
+        cib::duration_of(value("stonith-timeout")).value_or(std::chrono::seconds(60));
+    return ::strverscmp(value("dc-version").c_str(), "2.1.8") < 0 && watchdog &&
+           *watchdog >= limit * 6 / 5;
+}
+
 // Empty if a level would succeed.
 names missing_devices(const topology& levels, const names& usable) {
     names missing;
@@ -100,6 +116,10 @@ std::string why_unfenceable(const cib::configuration& all, const scheduler_repor
                                "can use: {}",
                                target, fmt::join(missing, ", "));
         }
+    }
+    if (usable == names{"watchdog"} && gives_up_before_watchdog(all)) {
+        return "its fencing ends before the wait for the watchdog does: set the property "
+               "stonith-timeout higher than stonith-watchdog-timeout";
     }
     if (usable.empty() && has_watchdog(all)) {
         return "a watchdog resets only a node without quorum, and with two_node both have it: add "

@@ -95,6 +95,19 @@ def a_watchdog_fences_only_beside_a_third_vote(case):
     assert "add a quorum device" in case.forecast("two-node\n")["obstacle"]
 
 
+def an_old_fencer_must_outlast_the_watchdog(case):
+    def obstacle(**properties):
+        for name, value in properties.items():
+            case.cluster.run("crm_attribute", f"--name={name.replace('_', '-')}", f"--update={value}")
+        return case.forecast()["obstacle"]
+
+    case.after()
+    assert not obstacle(stonith_enabled="true", have_watchdog="true", stonith_watchdog_timeout="70", dc_version="2.1.5-a3f44794f94")
+    assert "set the property stonith-timeout higher" in obstacle(stonith_watchdog_timeout="90s")
+    assert not obstacle(dc_version="2.1.10-5693eaeee")
+    assert not obstacle(dc_version="2.1.7", stonith_timeout="2min")
+
+
 def a_node_is_fenceable_by_the_rules_of_the_fencer(case):
     def unfenceable(offered, *levels):
         case.cluster.text = with_devices
