@@ -63,6 +63,12 @@ def large_reads_at_a_time_return_what_was_written(pair: MachinePair) -> None:
     expect("READ:" in said, said)
 
 
+def a_snapshot_takes_no_link_of_its_original(pair: MachinePair) -> None:
+    pair.alpha.run("mkfs.ext4 -qF -L original /dev/drbd0")
+    said = pair.beta.run("lockstep snapshot r0 -- sh -c 'udevadm settle; ls; udevadm info $(findmnt -no SOURCE .)'")
+    expect("lost+found" in said and "SYSTEMD_READY=0" in said and "by-label" not in said and "by-uuid" not in said, said)
+
+
 def kills_under_a_file_system_are_pauses(pair: MachinePair) -> None:
     alpha = pair.alpha
     for _ in range(0, int(os.environ.get("LOCKSTEP_KILLS", IN_A_ROW)), IN_A_ROW):
@@ -208,7 +214,7 @@ def the_device_has_the_configured_discard_granularity(pair: MachinePair) -> None
 
 
 SCENARIOS = first_of([the_device_is_ublk_and_says_what_it_can, large_reads_at_a_time_return_what_was_written,
-                      kills_under_a_file_system_are_pauses,
+                      a_snapshot_takes_no_link_of_its_original, kills_under_a_file_system_are_pauses,
                       the_package_is_replaced_and_the_device_grows_under_a_file_system,
                       nobody_waits_for_an_engine_that_will_not_come, a_device_that_somebody_removes_is_given_back,
                       the_device_has_the_topology_of_its_disk, the_scrub_works_in_its_sandbox,
