@@ -36,13 +36,21 @@ def it_has_the_paths_of_rhel(top):
     has(units, "ExecStart=/usr/lib/drbd/scripts/drbd start", "EnvironmentFile=-/etc/sysconfig/lockstep-exporter")
 
 
+def each_program_has_a_manual_page(top):
+    files = run("rpm", "--query", "--list", package_in(top)).stdout.splitlines()
+    programs = [Path(each).name for each in files if each.startswith("/usr/sbin/")]
+    lacking = [each for each in programs if f"/usr/share/man/man8/{each}.8.gz" not in files]
+    expect(programs and not lacking, f"of {programs}, these have no page: {lacking}")
+
+
 def rpmlint_finds_nothing(top):
     has(run("rpmlint", "--config", SPEC.with_name("rpmlint.toml"), SPEC, package_in(top), check=False).stdout, " 0 errors, 0 warnings")
 
 
 def run_all():
     with tempfile.TemporaryDirectory() as top:
-        return 1 if run_scenarios([it_builds, it_has_the_paths_of_rhel, rpmlint_finds_nothing], top, is_story=True) else 0
+        scenarios = [it_builds, it_has_the_paths_of_rhel, each_program_has_a_manual_page, rpmlint_finds_nothing]
+        return 1 if run_scenarios(scenarios, top, is_story=True) else 0
 
 
 if __name__ == "__main__":
