@@ -23,6 +23,8 @@ def a_majority_makes_the_record(it):
     it.alpha.run("lockstep", "init")
     it.alpha.run("lockstep", "add-node", "2")
     it.alpha.run("lockstep", "add-node", "3")
+    # The other two are a majority, so gamma may still be outside their membership.
+    until(lambda: len(it.status(it.gamma).get("nodes", ())) == 3, "gamma has the record")
     it.gamma.run("lockstep", "create", "r0", "--in-sync", "1")
     until(lambda: len(it.status(it.beta).get("nodes", ())) == 3, "beta knows all nodes")
     it.until_record(it.beta, primary=None, in_sync=[1])
