@@ -37,7 +37,7 @@ resource r0 {{
             monitor "date >/var/lib/monitored; test -e /run/app";
             monitor-interval 1;
         }}
-        address {address}/24 eth0 {{ stop-limit 2; }}
+        address {address}/24 eth0;
     }}
 }}
 """
