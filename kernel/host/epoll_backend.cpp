@@ -156,7 +156,7 @@ private:
     }
 
     void take_from(io_threads& threads) {
-        for (job_list ended = threads.take_ended(); io_job* const job = ended.pop();) {
+        for (job_list done = threads.take_ended(); io_job* const job = done.pop();) {
             note_attempt(*job, job->result);
         }
     }
