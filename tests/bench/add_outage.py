@@ -34,7 +34,7 @@ def one_addition(stage: str, size: str, files: int) -> tuple[float, float]:
 
 def add_outage(bench) -> None:
     """A changed file is read whole, so large files cost more."""
-    for name, size, files, goal in (("20 of 2,048 files", "1M", 20, 0.2), ("1 % of both of 2 files", "1G", 2, None)):
+    for name, size, files, goal in (("20 of 2,048 files", "1M", 20, 0.2), ("1 % of both of 2 files", "1G", 2, 0.2)):
         outages, copies = zip(*(one_addition(bench.stage, size, files) for _ in range(3)))
         bench.row(f"outage of add, {name} change", statistics.median(outages), "s", "the whole copy",
                   statistics.median(copies), goal, below=True)

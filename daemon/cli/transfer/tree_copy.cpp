@@ -6,7 +6,6 @@
 #include <linux/magic.h>
 #include <sys/vfs.h>
 #include <unistd.h>
-#include <xxhash.h>
 
 #include <algorithm>
 #include <array>
@@ -16,7 +15,6 @@
 #include <map>
 #include <memory>
 #include <optional>
-#include <random>
 #include <string_view>
 #include <unordered_set>
 #include <utility>
@@ -29,8 +27,10 @@ namespace lockstep::transfer {
 
 namespace {
 
-constexpr std::size_t copy_block_bytes = std::size_t{32} << 10U;
 constexpr std::size_t copy_chunk_bytes = std::size_t{1} << 20U;
+constexpr std::size_t blocks_per_chunk = copy_chunk_bytes / digest_block_bytes;
+// Between two comparisons the pass reports its progress, and can be ended.
+constexpr std::size_t blocks_per_comparison = 128 * blocks_per_chunk;
 // The times of some file systems have a resolution of 2 s.
 constexpr std::time_t settled_after_s = 2;
 
@@ -274,14 +274,38 @@ private:
         const std::string& path;
 
         bool is_sparse() const { return found.st_blocks * 512 < found.st_size; }
+        bool is_mostly_holes() const { return found.st_blocks * 512 < found.st_size / 2; }
     };
 
     // It ends at the size that the source had, because a busy file may grow for ever.
     result<> copy_content(const open_files& it, std::vector<std::uint64_t>& digests) {
         const auto bytes = static_cast<std::size_t>(it.found.st_size);
         std::size_t at = 0;
+        // A comparison would read the holes, and a small file is read only once without it.
+        const std::size_t comparable =
+            it.is_mostly_holes() || bytes < 8 * copy_chunk_bytes ? 0 : digests.size();
+        std::vector<bool> unchanged;
         for (bool has_more = bytes != 0; has_more;) {
             const std::size_t wanted = std::min(copy_chunk_bytes, bytes - at);
+            const std::size_t block = at / digest_block_bytes;
+            if (block % blocks_per_comparison == 0) {
+                unchanged =
+                    block >= comparable
+                        ? std::vector<bool>{}
+                        : owner_.digests_.unchanged(
+                              it.source, block,
+                              std::span(digests).subspan(
+                                  block, std::min(blocks_per_comparison, comparable - block)));
+            }
+            if (wanted == copy_chunk_bytes &&
+                has_whole_chunk(unchanged, block % blocks_per_comparison)) {
+                if (auto reported = report_(wanted); !reported) {
+                    return reported;
+                }
+                at += wanted;
+                has_more = at < bytes;
+                continue;
+            }
             const bool is_hole = it.is_sparse() && !has_data(it.source, at, wanted);
             const auto read = is_hole ? std::string_view(zeroes_) : read_at(it.source, chunk_, at);
             if (!read) {
@@ -297,8 +321,16 @@ private:
             at += chunk.size();
             has_more = chunk.size() == wanted && at < bytes;
         }
-        digests.resize((at + copy_block_bytes - 1) / copy_block_bytes);
+        digests.resize((at + digest_block_bytes - 1) / digest_block_bytes);
         return checked(::ftruncate(it.target, static_cast<off_t>(at)) == 0, it.path);
+    }
+
+    static bool has_whole_chunk(const std::vector<bool>& blocks, std::size_t first) {
+        if (first + blocks_per_chunk > blocks.size()) {
+            return false;
+        }
+        const auto begin = blocks.begin() + static_cast<std::ptrdiff_t>(first);
+        return std::count(begin, begin + blocks_per_chunk, false) == 0;
     }
 
     static bool has_data(int file, std::size_t at, std::size_t bytes) {
@@ -307,9 +339,9 @@ private:
     }
 
     std::uint64_t digest_of(std::string_view block) const {
-        return block.data() == zeroes_.data() && block.size() == copy_block_bytes
+        return block.data() == zeroes_.data() && block.size() == digest_block_bytes
                    ? digest_of_zeroes_
-                   : XXH3_64bits_withSeed(block.data(), block.size(), owner_.seed_);
+                   : owner_.digests_.of(block);
     }
 
     result<> copy_chunk(const open_files& it, std::string_view chunk, std::size_t at,
@@ -320,8 +352,8 @@ private:
             return write_whole(it.target, to_ + it.path, chunk.substr(pending, end - pending),
                                at + pending);
         };
-        for (std::size_t offset = 0; offset < chunk.size(); offset += copy_block_bytes) {
-            const std::size_t bytes = std::min(copy_block_bytes, chunk.size() - offset);
+        for (std::size_t offset = 0; offset < chunk.size(); offset += digest_block_bytes) {
+            const std::size_t bytes = std::min(digest_block_bytes, chunk.size() - offset);
             if (has_block(it, chunk.substr(is_hole ? 0 : offset, bytes), at + offset, digests)) {
                 if (auto written = pending < offset ? write_up_to(offset) : result<>{}; !written) {
                     return written;
@@ -341,7 +373,7 @@ private:
     bool has_block(const open_files& it, std::string_view block, std::size_t at,
                    std::vector<std::uint64_t>& digests) {
         const std::uint64_t digest = digest_of(block);
-        if (const std::size_t index = at / copy_block_bytes; index < digests.size()) {
+        if (const std::size_t index = at / digest_block_bytes; index < digests.size()) {
             return std::exchange(digests[index], digest) == digest;
         }
         digests.push_back(digest);
@@ -361,14 +393,13 @@ private:
     std::map<ino_t, std::pair<std::string, ino_t>> hard_links_; // the first copy of each source
     std::unordered_set<ino_t> claimed_;                         // of the destination
     std::string chunk_ = std::string(copy_chunk_bytes, '\0');
-    std::string block_ = std::string(copy_block_bytes, '\0');
+    std::string block_ = std::string(digest_block_bytes, '\0');
     const std::string zeroes_ = std::string(copy_chunk_bytes, '\0');
     const std::uint64_t digest_of_zeroes_ =
-        XXH3_64bits_withSeed(zeroes_.data(), copy_block_bytes, owner_.seed_);
+        owner_.digests_.of({zeroes_.data(), digest_block_bytes});
 };
 
-tree_copy::tree_copy(std::set<std::string> excluded)
-    : excluded_(std::move(excluded)), seed_(std::random_device()()) {}
+tree_copy::tree_copy(std::set<std::string> excluded) : excluded_(std::move(excluded)) {}
 
 result<> tree_copy::run_pass(const std::string& from, const std::string& to,
                              const progress& report) {

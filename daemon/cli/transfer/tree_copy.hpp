@@ -14,6 +14,7 @@
 #include <unordered_map>
 #include <vector>
 
+#include "daemon/cli/transfer/block_digests.hpp"
 #include "kernel/base/error.hpp"
 
 namespace lockstep::transfer {
@@ -44,7 +45,7 @@ private:
     };
 
     std::set<std::string> excluded_;
-    std::uint64_t seed_;
+    block_digests digests_;
     std::unordered_map<ino_t, copied_file> copied_; // by the inode in the destination
 };
 

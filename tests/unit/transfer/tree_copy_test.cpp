@@ -63,6 +63,21 @@ void each_kind_of_change_reaches_the_copy(void**) {
     }
 }
 
+// Such a file is compared by several threads, in more than one round.
+void each_change_of_a_large_file_reaches_the_copy(void**) {
+    trees it;
+    it.shell("seq 17000000 >from/large");
+    it.expect_equal_after_pass();
+    for (const char* const change :
+         {"for at in 0 1048575 9437184 134217727 134217728 141000000; do "
+          "printf x | dd of=large bs=1 seek=$at conv=notrunc status=none; done",
+          "truncate -s 20972000 large", "seq 1000000 >>large", "fallocate -p -o 3M -l 2M large"}) {
+        it.shell(std::string("cd from; ") + change);
+        assert_true(it.pass().has_value());
+        it.shell("cmp from/large to/large");
+    }
+}
+
 // Only the first write to a page changes the file's times.
 void a_write_through_a_mapping_is_not_missed(void**) {
     trees it;
@@ -90,6 +105,7 @@ void excluded_paths_stay_and_an_error_ends_the_pass(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_of_change_reaches_the_copy),
+        cmocka_unit_test(each_change_of_a_large_file_reaches_the_copy),
         cmocka_unit_test(a_write_through_a_mapping_is_not_missed),
         cmocka_unit_test(excluded_paths_stay_and_an_error_ends_the_pass),
     };
