@@ -8,22 +8,6 @@ namespace lockstep::daemon {
 
 namespace {
 
-// With resources of both managers, a standby moves those of lockstepd.
-bool has_only_pacemaker_resources(const local_resources& resources, const cluster_health& health) {
-    std::set<std::string> names;
-    for (const auto& [name, record] : resources.node().arbiter.book().state().resources) {
-        if (!record.removed) {
-            names.insert(name);
-        }
-    }
-    for (const auto& [name, resource] : resources.all()) {
-        names.insert(name);
-    }
-    return !names.empty() && std::ranges::all_of(names, [&](const std::string& each) {
-        return is_managed_by_pacemaker(resources, health, each);
-    });
-}
-
 status::pacemaker_commands commands_in(const cluster_health& health) {
     for (const auto& [id, reported] : health.reports()) {
         for (const auto& [name, outlook] : reported.takeovers) {
@@ -67,9 +51,25 @@ bool is_managed_by_pacemaker(const local_resources& resources, const cluster_hea
     return reported != nullptr && reported->pacemaker;
 }
 
+bool has_only_pacemaker_resources(const local_resources& resources, const cluster_health& health) {
+    std::set<std::string> names;
+    for (const auto& [name, record] : resources.node().arbiter.book().state().resources) {
+        if (!record.removed) {
+            names.insert(name);
+        }
+    }
+    for (const auto& [name, resource] : resources.all()) {
+        names.insert(name);
+    }
+    return !names.empty() && std::ranges::all_of(names, [&](const std::string& each) {
+        return is_managed_by_pacemaker(resources, health, each);
+    });
+}
+
 std::string refusal_for_pacemaker(const local_resources& resources, const cluster_health& health,
                                   const request& what, const std::string& node) {
     if (what.what == verb::standby || what.what == verb::node_standby) {
+        // With resources of both managers, a standby moves those of lockstepd.
         return has_only_pacemaker_resources(resources, health)
                    ? "Pacemaker manages all resources: run " + commands_in(health).standby(node)
                    : "";

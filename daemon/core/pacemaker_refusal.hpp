@@ -11,6 +11,8 @@ namespace lockstep::daemon {
 bool is_managed_by_pacemaker(const local_resources& resources, const cluster_health& health,
                              const std::string& resource);
 
+bool has_only_pacemaker_resources(const local_resources& resources, const cluster_health& health);
+
 // Empty if the request may be carried out. `node` is the one that it names, or else this one.
 std::string refusal_for_pacemaker(const local_resources& resources, const cluster_health& health,
                                   const request& what, const std::string& node);

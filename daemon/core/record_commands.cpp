@@ -33,6 +33,20 @@ bool record_commands::prepare(const request& what, std::optional<node_id> node) 
            book.would_decide_with(voters_after(what, node, record->nodes));
 }
 
+bool record_commands::is_recorded(const request& what, std::optional<node_id> node) const {
+    const arbiter::ledger& book = node_.arbiter.book();
+    if (what.what == verb::create) {
+        const auto* const record = book.committed_resource(what.resource);
+        return record != nullptr && !record->removed && (!node || record->in_sync.contains(*node));
+    }
+    const auto* const record = book.committed_cluster();
+    if (record == nullptr || (what.what != verb::init && what.what != verb::add_node)) {
+        return false;
+    }
+    const auto voter = record->nodes.find(node.value_or(node_.self));
+    return voter != record->nodes.end() && voter->second == what.votes;
+}
+
 void record_commands::change_cluster(client_number who, const request& what,
                                      std::optional<node_id> node) {
     arbiter::ledger& book = node_.arbiter.book();

@@ -60,6 +60,13 @@ void request_router::asked(client_number who, const request& what) {
             who, fmt::format("{} is not in corosync's nodelist, which has{}", what.node, known));
         return;
     }
+    // Under Pacemaker, setup and add of 0.3.0 left the records to the administrator's script.
+    if (records_.is_recorded(what, node) &&
+        (what.what == verb::create ? is_managed_by_pacemaker(resources_, health_, what.resource)
+                                   : has_only_pacemaker_resources(resources_, health_))) {
+        node_.out.reply(who, {0, {}});
+        return;
+    }
     if (!records_.prepare(what, node)) {
         early_.emplace_back(who, what);
         return;

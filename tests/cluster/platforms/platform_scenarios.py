@@ -111,6 +111,29 @@ def a_database_on_xfs_survives_a_power_loss(site):
     site.until_safe("db")
 
 
+def a_script_for_0_3_0_may_still_create_the_records(site):
+    """Under Pacemaker, its setup and add created none."""
+    for line in "init", "add-node beta", "add-node gamma", "create r0 --in-sync alpha", "create db --in-sync alpha":
+        site.alpha.run("lockstep", *line.split())
+    refused(site.alpha, "lockstep", "init", "--votes", "2", saying="there is a record already")
+    refused(site.alpha, "lockstep", "create", "db", "--in-sync", "gamma", saying="has a record already")
+    site.until_safe("db")
+
+
+def the_database_grows_under_pacemaker(site):
+    def mebibytes():
+        return int(primary.shell("df -BM --output=size /srv/db | tr -dc 0-9"))
+
+    primary = site.primary_of("db")
+    before, started = mebibytes(), primary.shell("head -n 1 /var/run/postgresql/*.pid")
+    site.enlarge([site.alpha, site.beta], "db", 40)
+    has(site.gamma.run("lockstep", "grow", "db", "--yes", seconds=240), "xfs at /srv/db")
+    expect(mebibytes() >= before + 39, f"{mebibytes()} MiB after {before} MiB")
+    site.until_safe("db")
+    same(primary.shell("head -n 1 /var/run/postgresql/*.pid"), started)
+    same(site.database.records(SERVICE_ADDRESS), set(range(20)))
+
+
 def the_remedies_work_in_pcs_and_without_it(site):
     def follow(finding):
         said = site.alpha.try_run("lockstep", "doctor").stdout
@@ -254,7 +277,8 @@ def run():
         site.boot(*site.nodes)
         failed = run_scenarios([
             setup_builds_the_cluster, what_is_missing_is_named_with_its_package, a_database_on_xfs_survives_a_power_loss,
-            *([the_remedies_work_in_pcs_and_without_it] if manager == "pacemaker" else [
+            *([a_script_for_0_3_0_may_still_create_the_records, the_database_grows_under_pacemaker,
+               the_remedies_work_in_pcs_and_without_it] if manager == "pacemaker" else [
                 the_agent_of_a_cloud_replaces_the_address, two_compose_projects_run_on_different_nodes, a_standby_without_the_image_is_not_safe,
                 a_guest_is_added_and_needs_its_bridge, a_move_stops_the_guest_and_starts_it, both_projects_and_the_guest_survive_a_power_loss])],
             site, is_story=True)
