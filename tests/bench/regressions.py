@@ -1,4 +1,8 @@
-"""This build and an earlier release in turns. Figures of different runs differ by more than the twentieth that a row may lose."""
+"""This build and an earlier release in turns. Figures of different runs differ by more than the twentieth that a row may lose.
+
+The disks of this build are allocated first, which alone can cost spread writes a tenth on a virtual disk. If such a row misses,
+repeat the group with --stage and --released-stage exchanged: the true ratio is the square root of the first by the second.
+"""
 
 import contextlib
 import json
