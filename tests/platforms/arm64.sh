@@ -1,18 +1,24 @@
 #!/usr/bin/env bash
 # Builds the C++ unit tests and simulations for arm64, and runs them under qemu-user with pages of 16 KiB. Simulated runs must
-# have the same digests as those of build/check. As root; Debian's arm64 libraries are unpacked below ~/.cache/lockstep.
+# have the same digests as those of build/check. The tests that need more of the kernel than qemu-user emulates run on Debian's
+# arm64 kernel, with pages of 4 KiB. As root; Debian's arm64 packages are unpacked below ~/.cache/lockstep.
 set -euo pipefail
 cd "$(dirname "$(readlink -f "$0")")/../.."
 . tests/support/prepare.sh
 
-root=${XDG_CACHE_HOME:-$HOME/.cache}/lockstep/arm64
+root=${XDG_CACHE_HOME:-$HOME/.cache}/lockstep/arm64-system
 emulator=(qemu-aarch64-static -L "$root" -p 16384)
+# qemu-user turns vfork() into fork(), so that the error of execve() is lost. It lacks pwritev2() and bpf(), ignores
+# MADV_POPULATE_WRITE, and cuts TCP_INFO short.
+on_kernel='child_process_test|engines_loop_test|fencer_test|host_helper_test|host_keeper_test|promoter_check_test'
+on_kernel+='|host_event_loop_test|address_filter_test|host_memory_growth_test|host_link_options_test'
+system=linux-image-cloud-arm64,busybox-static,kmod,bash,dash,coreutils,grep,sed,procps,util-linux,iproute2,base-passwd
 
 if [ ! -d "$root" ]; then
     rm -rf "$root.new"
     # shellcheck disable=SC2086 # a list of words
     libraries=$(printf '%s\n' $build_packages libstdc++-12-dev | grep -e '-dev$' | paste -sd ,)
-    mmdebstrap --quiet --variant=extract --architectures=arm64 --include="$libraries" bookworm "$root.new" \
+    mmdebstrap --quiet --variant=extract --architectures=arm64 --include="$libraries,$system" bookworm "$root.new" \
         "deb $(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' | grep -v security | head -n 1) bookworm main"
     find "$root.new" -type l -lname '/*' -printf '%l %p\n' | while read -r target link; do ln -sfnr "$root.new$target" "$link"; done
     mv "$root.new" "$root"
@@ -33,5 +39,10 @@ done
 
 # A test that is a script starts programs, which the kernel cannot run without the emulator.
 names=$(ctest --test-dir build/arm64 --show-only=json-v1 | python3 -c 'import json, sys
-print("|".join(each["name"] for each in json.load(sys.stdin)["tests"] if "qemu" in each.get("command", [""])[0]))')
-python3 -B tests/run_tests.py arm64 build/arm64 "$(nproc)" '^(unit|simulation)$' --without '^(slow|seeds|native)$' --names "^($names)\$"
+print("\n".join(each["name"] for each in json.load(sys.stdin)["tests"] if "qemu" in each.get("command", [""])[0]))' |
+    grep -vxE "$on_kernel" | paste -sd '|')
+python3 -B tests/run_tests.py arm64 build/arm64 "$(nproc)" '^(unit|simulation)$' --without '^(slow|seeds)$' --names "^($names)\$"
+
+mapfile -t programs < <(find build/arm64/tests/unit -type f -regextype egrep -regex ".*/($on_kernel)")
+[ "${#programs[@]}" = "$(tr '|' '\n' <<<"$on_kernel" | wc -l)" ]
+tests/platforms/arm64_kernel.sh "$root" "${programs[@]}"

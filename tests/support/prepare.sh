@@ -59,7 +59,7 @@ unit_packages="drbd-utils libxml2-utils nbdkit libnbd-bin qemu-utils man-db grof
   nftables fio xfsprogs pcs faketime wireguard-tools lvm2 prometheus tmux zstd mold openssl"
 lint_packages="clang clang-format clang-tidy lld mypy pyflakes3 shellcheck"
 test_packages="$unit_packages $lint_packages
-  qemu-system-common qemu-system-x86 busybox-static cpio mmdebstrap spin chromium debhelper lintian strace
+  qemu-system-common qemu-system-x86 qemu-system-arm busybox-static cpio mmdebstrap spin chromium debhelper lintian strace
   openssh-client openssh-sftp-server corosync-qdevice corosync-qnetd ansible-core rpm rpmlint qemu-user-static
   python3-bitarray python3-openssl python3-psutil python3-pycurl python3-pyparsing python3-simplejson"
 

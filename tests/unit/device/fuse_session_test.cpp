@@ -1,6 +1,7 @@
 // The FUSE file behind the loop device: what the kernel asks, what reaches the engine, and what
 // the kernel is told.
 #include <linux/falloc.h>
+#include <unistd.h>
 
 #include "unit/device/fuse_kernel.hpp"
 #include "unit/device/nbd_client.hpp" // test_arena
@@ -62,7 +63,7 @@ void init_asks_for_large_and_many_parallel_requests(void**) {
     const auto out = w.kernel.body<fuse_init_out>(1);
     assert_int_equal(out.major, 7);
     assert_int_equal(out.max_write, 1U << 20);
-    assert_int_equal(out.max_pages, 256);
+    assert_int_equal(out.max_pages * ::sysconf(_SC_PAGESIZE), 1U << 20);
     assert_int_equal(out.max_background, 128);
     const std::uint32_t wanted =
         FUSE_ASYNC_DIO | FUSE_MAX_PAGES | FUSE_BIG_WRITES | FUSE_ASYNC_READ;

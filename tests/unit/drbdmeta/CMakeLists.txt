@@ -12,6 +12,7 @@ lockstep_test(drbdmeta_program
   SOURCES program_test.cpp
   DEPENDS kernel/base)
 file(RELATIVE_PATH drbdmeta ${CMAKE_CURRENT_BINARY_DIR} ${CMAKE_BINARY_DIR}/agent/drbdmeta/drbdmeta)
+string(JOIN " " drbdmeta ${CMAKE_CROSSCOMPILING_EMULATOR} ${drbdmeta})
 foreach(name IN ITEMS drbdmeta_fixtures drbdmeta_program)
   target_compile_definitions(${name} PRIVATE DRBDMETA="${drbdmeta}")
   add_dependencies(${name} drbdmeta)

@@ -1,5 +1,6 @@
 // Buffers and object pools that follow the load, on a real event loop.
 #include <sys/mman.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -36,7 +37,8 @@ struct world {
 bool has_page(const void* address) {
     const auto* const byte = static_cast<const std::byte*>(address);
     auto* const page =
-        const_cast<std::byte*>(byte - reinterpret_cast<std::uintptr_t>(address) % 4096);
+        const_cast<std::byte*>(byte - reinterpret_cast<std::uintptr_t>(address) %
+                                          static_cast<std::uintptr_t>(::sysconf(_SC_PAGESIZE)));
     unsigned char state = 0;
     assert_int_equal(::mincore(page, 1, &state), 0);
     return (state & 1) != 0;
