@@ -6,7 +6,8 @@ from harness.checks import until
 COROSYNC = """totem {
 version: 2
 cluster_name: machines
-transport: udpu
+crypto_cipher: aes256
+crypto_hash: sha256
 token: 20000
 seqno_unchanged_const: 2
 }
@@ -33,6 +34,7 @@ def start_daemons(pair):
     """r0 is Primary on alpha, and has a file system."""
     for machine in pair.both:
         machine.run(f"cat >/etc/corosync/corosync.conf <<'E'\n{COROSYNC}\nE\ncat >/etc/lockstep.conf <<'E'\n{POLICY}\nE\n"
+                    "seq 100 | install -m 400 /dev/stdin /etc/corosync/authkey\n"
                     "sed -i 's/^disk {/handlers { fence-peer \"lockstep fence-peer\"; } & fencing resource-and-stonith;/' "
                     "/etc/drbd.d/r0.res && drbdadm adjust r0 && modprobe softdog && systemctl restart corosync lockstepd", 300)
     # beta has the majority alone, in place of a third machine.

@@ -136,6 +136,8 @@ class Machine:
             "-device", "virtio-blk-pci,drive=root,serial=root",
             "-netdev", f"tap,id=net,ifname={self.room.tap(self.name)},script=no,downscript=no",
             "-device", f"virtio-net-pci,netdev=net,mac=52:54:00:76:00:{self.number:02x}",
+            # Linux 6.12 deadlocks if its link is set down while it announces itself after a restore.
+            "-global", "migration.announce-rounds=0",
             "-device", "virtio-serial-pci", "-chardev",
             "socket,id=cmd0,path=cmd0.sock,server=on,wait=off",
             "-device", "virtserialport,chardev=cmd0,name=cmd0", "-chardev",
