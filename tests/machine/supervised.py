@@ -1,5 +1,7 @@
 """Puts the resource of two machines under lockstepd, with a watchdog."""
 
+import json
+
 from harness.checks import until
 
 # An emulated machine on a busy one may be silent for seconds.
@@ -37,6 +39,8 @@ def start_daemons(pair):
                     "seq 100 | install -m 400 /dev/stdin /etc/corosync/authkey\n"
                     "sed -i 's/^disk {/handlers { fence-peer \"lockstep fence-peer\"; } & fencing resource-and-stonith;/' "
                     "/etc/drbd.d/r0.res && drbdadm adjust r0 && modprobe softdog && systemctl restart corosync lockstepd", 300)
+    until(lambda: len(json.loads(pair.beta.try_run("lockstep status --json 2>/dev/null")[1] or "{}").get("members", ())) == 2,
+          "both daemons are online", 240)
     # beta has the majority alone, in place of a third machine.
     pair.beta.run("lockstep --wait 120 init --votes 2 && lockstep --wait 120 add-node alpha", 300)
     pair.alpha.run("lockstep --wait 120 create r0 --in-sync alpha", 300)
