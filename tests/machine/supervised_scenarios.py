@@ -3,10 +3,11 @@
     supervised_scenarios.py BUILD IMAGES     prints TAP; IMAGES is made if it is not there
 """
 
+import subprocess
 import sys
 from pathlib import Path
 
-from harness.checks import SLOWNESS, expect, same, until
+from harness.checks import SLOWNESS, Failed, expect, same, until
 from harness.machine.machine_pair import MachinePair
 from harness.machine.machines import Room
 from harness.package import debian, make_package, needs_of
@@ -71,9 +72,12 @@ def a_rehearsal_keeps_to_its_limits(pair):
 def the_watchdog_resets_a_node_that_cannot_stop_its_service(pair):
     alpha, beta = pair.both
     until(lambda: "in sync: alpha beta" in beta.run("lockstep status"), "both are in sync", 120)
-    alpha.run("touch /run/stuck")
-    beta.try_run("lockstep evict r0")
-    alpha.process.wait(180 * SLOWNESS)
+    # A planned move would be cancelled, so the service fails.
+    alpha.run("touch /run/stuck && rm /run/idle")
+    try:
+        alpha.process.wait(180 * SLOWNESS)
+    except subprocess.TimeoutExpired as error:
+        raise Failed(f"alpha was not reset:\n{alpha.try_run('lockstep status; journalctl -n 40 -u lockstepd')[1]}") from error
     expect("softdog: Initiating system reboot" in alpha.console(), alpha.console()[-2000:])
     until_served(beta)
     same(beta.run("cat /mnt/last"), "kept\n")
