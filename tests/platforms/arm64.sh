@@ -21,6 +21,7 @@ if [ ! -d "$root" ]; then
     mmdebstrap --quiet --variant=extract --architectures=arm64 --include="$libraries,$system" bookworm "$root.new" \
         "deb $(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' | grep -v security | head -n 1) bookworm main"
     find "$root.new" -type l -lname '/*' -printf '%l %p\n' | while read -r target link; do ln -sfnr "$root.new$target" "$link"; done
+    rmdir "$root.new"/{proc,sys} # qemu-user would show them in place of the real ones
     mv "$root.new" "$root"
 fi
 
@@ -41,7 +42,9 @@ done
 names=$(ctest --test-dir build/arm64 --show-only=json-v1 | python3 -c 'import json, sys
 print("\n".join(each["name"] for each in json.load(sys.stdin)["tests"] if "qemu" in each.get("command", [""])[0]))' |
     grep -vxE "$on_kernel" | paste -sd '|')
-python3 -B tests/run_tests.py arm64 build/arm64 "$(nproc)" '^(unit|simulation)$' --without '^(slow|seeds)$' --names "^($names)\$"
+# Emulation takes four times as long.
+LOCKSTEP_SLOWNESS=$(python3 -B tests/run_tests.py --slowness | awk '{ print 4 * $1 }') \
+    python3 -B tests/run_tests.py arm64 build/arm64 "$(nproc)" '^(unit|simulation)$' --without '^(slow|seeds)$' --names "^($names)\$"
 
 mapfile -t programs < <(find build/arm64/tests/unit -type f -regextype egrep -regex ".*/($on_kernel)")
 [ "${#programs[@]}" = "$(tr '|' '\n' <<<"$on_kernel" | wc -l)" ]

@@ -10,6 +10,7 @@ trap 'rm -rf "$work"' EXIT
 mkdir -p "$work"/system/{tests,proc,sys,dev,tmp,run}
 tar -C "$root" -c --exclude={./boot,./dev,./usr/include,./usr/share,'*.a','*/kernel/drivers','*/kernel/fs'} . | tar -C "$work/system" -x
 cp "$root/usr/share/base-passwd/passwd.master" "$work/system/etc/passwd"
+cp -a /usr/lib/ocf "$work/system/usr/lib" # the agents are scripts
 cp "$@" "$work/system/tests"
 cat >"$work/system/init" <<'END'
 #!/bin/sh
@@ -18,7 +19,6 @@ for each in proc:proc sysfs:sys devtmpfs:dev tmpfs:tmp; do busybox mount -t "${e
 ln -s /proc/self/fd /dev/fd
 ip link set lo up
 depmod
-# The first process must reap orphans, which a shell does only while it waits.
 for each in /tests/*; do
     "$each" </dev/null >/tmp/output 2>&1 && echo "passed: ${each##*/}" || { cat /tmp/output; echo "FAILED: ${each##*/}"; }
 done
