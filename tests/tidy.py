@@ -104,7 +104,8 @@ PARSERS_WITHIN = {
     "kernel/wire/payload.hpp": "kernel/wire/payloads.hpp",
     "kernel/wire/state_payloads.hpp": "kernel/wire/payloads.hpp",
 }
-WITH_THREADS = ("daemon/base/loop/background_call.cpp", "kernel/host/worker_thread.cpp", "kernel/host/io_threads.cpp")
+WITH_THREADS = ("daemon/base/loop/background_call.cpp", "kernel/host/worker_thread.cpp", "kernel/host/io_threads.cpp",
+                "daemon/cli/transfer/block_digests.cpp")
 THREADS = re.compile(r"std::(j?thread|async|mutex)\b|pthread_create")
 # A program decides by values. Only people read the fields that hold a sentence.
 SENTENCE = (r"(?:(?:\.|->)(?:text|what|detail|summary|problem|remedy|refusal|obstacle)"
@@ -196,7 +197,7 @@ def check_fuzzers(files):
 
 
 def check_threads(path, lines):
-    """Threads and locks are in three files, whose tests run with ThreadSanitizer."""
+    """Threads and locks are in these few files, whose tests run with ThreadSanitizer."""
     for number, line in enumerate(lines, 1):
         if THREADS.search(line):
             wrong(path, number, f"a thread outside {' and '.join(WITH_THREADS)}")
