@@ -45,13 +45,15 @@ std::string apply_commands::refusal() const {
 
 std::string apply_commands::versions_text() const {
     const arbiter::configuration_version chosen = arbiter::configuration_in(book_.state());
-    return json_text({{"number", chosen.number},
-                      {"id", chosen.id},
-                      {"node", node_.name},
-                      {"state-directory", files_.state_directory},
-                      {"drbd-conf", files_.drbd_conf},
-                      {"settings", files_.lockstep_conf},
-                      {"refusal", refusal()}});
+    return json_text(
+        {{"number", chosen.number},
+         {"id", chosen.id},
+         {"node", node_.name},
+         {"state-directory", files_.state_directory},
+         {"drbd-conf", files_.drbd_conf},
+         {"settings", files_.lockstep_conf},
+         {"refusal", refusal()},
+         {"loading", book_.open() && node_.is_behind() && node_.loading_problem.empty()}});
 }
 
 void apply_commands::asked(client_number who, const request& what) {

@@ -47,8 +47,9 @@ void version_follower::look() {
 
 void version_follower::fetch(std::uint64_t id) {
     if (std::exchange(wanted_, id) == id) {
-        problem_ = node_.cluster.is_encrypted ? "no online node has sent it"
-                                              : "corosync no longer encrypts its messages";
+        node_.loading_problem = node_.cluster.is_encrypted
+                                    ? "no online node has sent it"
+                                    : "corosync no longer encrypts its messages";
     }
     node_.send(apply::message{message_kind::want, id});
     is_busy_ = false;
@@ -77,7 +78,7 @@ void version_follower::load(arbiter::configuration_version chosen) {
         }
         node_.out.note(
             fmt::format("version {} of the configuration files is loaded", chosen.number));
-        problem_.clear();
+        node_.loading_problem.clear();
         node_.loaded_configuration = chosen.id;
         resources_.look();
         adjust(chosen.id);
@@ -103,8 +104,8 @@ void version_follower::adjust(std::uint64_t id) {
 void version_follower::give_up(std::uint64_t id, std::string problem) {
     is_busy_ = false;
     retry_at_ = node_.out.now() + installation_repeated_after;
-    problem_ = std::move(problem);
-    node_.send(apply::message{message_kind::installed, id, problem_});
+    node_.loading_problem = std::move(problem);
+    node_.send(apply::message{message_kind::installed, id, node_.loading_problem});
 }
 
 // A node that was offline lacks the versions in between. It asks once for each.
@@ -135,7 +136,7 @@ void version_follower::store(const apply::message& what) {
                                                     saved ? "" : saved.error().text()});
                       } else if (!saved) {
                           wanted_ = 0;
-                          problem_ = printable_line(saved.error().text());
+                          node_.loading_problem = printable_line(saved.error().text());
                       } else if (id == wanted_) { // several nodes have sent it
                           wanted_ = 0;
                           retry_at_ = arbiter::never;
@@ -179,12 +180,13 @@ void version_follower::reload(client_number who) {
 std::vector<supervision::fault> version_follower::faults() const {
     constexpr auto degraded = supervision::severity::degraded;
     std::vector<supervision::fault> all;
-    if (node_.is_behind() && !problem_.empty()) {
+    if (node_.is_behind() && !node_.loading_problem.empty()) {
         all.push_back(
             {"configuration", "",
              fmt::format("the node takes nothing over, because it lacks version {} of the "
                          "files: {}",
-                         arbiter::configuration_in(node_.arbiter.book().state()).number, problem_),
+                         arbiter::configuration_in(node_.arbiter.book().state()).number,
+                         node_.loading_problem),
              "Correct that; lockstepd tries again by itself"});
     }
     if (!adjust_problem_.empty()) {

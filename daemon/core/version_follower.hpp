@@ -46,7 +46,6 @@ private:
     std::uint64_t wanted_ = 0; // the id that this node has asked the others for
     bool is_busy_ = false;
     arbiter::instant retry_at_ = arbiter::never;
-    std::string problem_; // why this node is behind
     std::string adjust_problem_;
     std::string replaced_edits_;
 };

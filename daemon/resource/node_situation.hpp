@@ -68,6 +68,7 @@ struct node_situation {
     cluster_placement plan{arbiter.book(), reports};
     local_relations relations{plan};
     std::uint64_t loaded_configuration = 0; // the id of a version of `lockstep apply`
+    std::string loading_problem; // why the last attempt to load the chosen version has failed
     service_doubts doubts{};
     node_set old_daemons{}; // of release 0.3.0 or earlier, when they were last online
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include <random>
+#include <thread>
 
 #include <fmt/format.h>
 
@@ -19,6 +20,7 @@ namespace {
 
 // It exceeds the limit of the helper on each node, whose failure says more than a time-out.
 constexpr std::chrono::seconds apply_limit{660};
+constexpr std::chrono::seconds loading_limit{60};
 
 result<nlohmann::json> ask_for_json(verb what, const std::string& argument = {}) {
     request made;
@@ -87,12 +89,19 @@ result<daemon_places> ask_for_places() {
                              said.value("settings", ""),
                              said.value("number", std::uint64_t{0}),
                              said.value("id", std::uint64_t{0}),
-                             said.value("refusal", "")};
+                             said.value("refusal", ""),
+                             said.value("loading", false)};
     });
 }
 
 result<daemon_places> ask_for_open_places() {
-    return ask_for_places().and_then([](const daemon_places& it) {
+    const auto deadline = std::chrono::steady_clock::now() + loading_limit;
+    auto places = ask_for_places();
+    while (places && places->is_loading && std::chrono::steady_clock::now() < deadline) {
+        std::this_thread::sleep_for(std::chrono::milliseconds(100));
+        places = ask_for_places();
+    }
+    return places.and_then([](const daemon_places& it) {
         return it.refusal.empty() ? result<daemon_places>(it) : fail(it.refusal);
     });
 }

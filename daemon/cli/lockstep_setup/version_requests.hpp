@@ -18,7 +18,8 @@ struct daemon_places {
     std::string settings;
     std::uint64_t number = 0;
     std::uint64_t id = 0;
-    std::string refusal{}; // why it takes no new version now
+    std::string refusal{};   // why it takes no new version now
+    bool is_loading = false; // it still loads the chosen version, so the refusal will pass
 
     // The chosen version and those before it, the newest first.
     std::vector<apply::version> history() const;
@@ -28,7 +29,7 @@ struct daemon_places {
 };
 
 result<daemon_places> ask_for_places();
-// Also fails with the daemon's refusal.
+// Waits up to a minute while the daemon loads a version, and also fails with its refusal.
 result<daemon_places> ask_for_open_places();
 
 // The findings of all nodes; see findings.hpp.

@@ -3,6 +3,7 @@
     apply_scenarios.py STAGE     prints TAP
 """
 
+import contextlib
 import re
 import subprocess
 import sys
@@ -209,6 +210,29 @@ def a_power_loss_leaves_the_old_or_the_new_files(it):
     same(starts(it.alpha)[-1], "third alpha")
 
 
+def a_command_waits_while_its_node_loads_a_version(it):
+    helper = "/usr/lib/lockstep/lockstep-setup"
+    it.gamma.write("/run/held", f'#!/bin/sh\ncase "$*" in "apply-here install"*) touch /run/reached; read -r _ </run/gate;; esac\n'
+                                f'exec /run/real{helper} "$@"\n')
+    it.gamma.shell(f"chmod +x /run/held; mkfifo /run/gate; mkdir -p /run/real/usr; mount --rbind /usr /run/real/usr; "
+                   f"mount --make-rprivate /run/real/usr; mount --bind /run/held {helper}")
+    try:
+        comment(it.alpha, "loaded slowly")
+        applying = Lines(it.alpha.command("lockstep", "apply", "--yes"))
+        until(lambda: it.gamma.try_run("test", "-e", "/run/reached").returncode == 0, "gamma begins to load the version")
+        waiting = subprocess.Popen(it.gamma.command("lockstep", "apply", "--dry-run"), stdout=subprocess.PIPE,
+                                   stderr=subprocess.STDOUT, text=True)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            waiting.wait(3)  # time for a refusal
+        it.gamma.shell("echo >/run/gate")
+        said = waiting.communicate(timeout=60 * SLOWNESS)[0]
+    finally:
+        it.gamma.run("umount", "--lazy", helper)
+    expect(waiting.returncode == 0, said)
+    same(applying.process.wait(60 * SLOWNESS), 0)
+    are_equal(it)
+
+
 def without_a_majority_nothing_is_applied(it):
     it.power_off(it.beta)
     it.power_off(it.gamma)
@@ -232,6 +256,7 @@ def run():
             an_earlier_version_is_listed_compared_and_applied_again,
             a_node_that_was_down_catches_up_before_it_takes_over,
             a_power_loss_leaves_the_old_or_the_new_files,
+            a_command_waits_while_its_node_loads_a_version,
             without_a_majority_nothing_is_applied,
         ], it, is_story=True)
         if failed:
