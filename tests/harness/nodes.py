@@ -26,7 +26,7 @@ import zlib
 
 from harness import TREE, disks, leftovers
 from harness.checks import SLOWNESS, Failed, until
-from harness.commands import has_ended, run
+from harness.commands import has_ended, run, run_entered
 
 NETWORKS = ("10.78.0", "10.78.1")
 NETWORK = NETWORKS[0]
@@ -270,9 +270,7 @@ class Node:
         return [*self._enter(), *environment, *map(str, command)]
 
     def try_run(self, *command, seconds=60, stdin=None):
-        return subprocess.run(self.command(*command), stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True, errors="replace",
-                              timeout=seconds * SLOWNESS, input=stdin if stdin is not None else "")
+        return run_entered(self.command(*command), seconds * SLOWNESS, stdin or "")
 
     def run(self, *command, **options):
         done = self.try_run(*command, **options)

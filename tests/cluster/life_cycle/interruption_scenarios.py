@@ -12,6 +12,7 @@ import contextlib
 import os
 import re
 import signal
+import subprocess
 import sys
 from pathlib import Path
 
@@ -379,7 +380,7 @@ def each_step_can_be_interrupted(stage, name, how):
         with new_site(f"{name}-{how}", stage, kind.nodes) as site:
             try:
                 is_done = interrupt_each_step(kind(site), how, seen)
-            except Failed:
+            except (Failed, subprocess.TimeoutExpired):
                 site.tell_all()
                 raise
     expect(len(seen) >= 2, f"only these steps: {seen}")
