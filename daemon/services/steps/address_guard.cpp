@@ -110,7 +110,7 @@ void address_guard::start(std::function<void(const step_end&)> started) {
         started({step_end::kind::done, {}});
     } else {
         if (check_.is_set() && !is_running()) { // a monitor has noticed it before the timer
-            restart_.note();
+            note_restart();
         }
         started_ = std::move(started);
         launch();
@@ -124,11 +124,14 @@ void address_guard::keep_running() {
     if (is_running()) {
         check_.set(guard_check_interval);
     } else {
-        log_("restarting lockstep-address for " + address_.address +
-             ", because it has died or hangs");
-        restart_.note();
+        note_restart();
         launch();
     }
+}
+
+void address_guard::note_restart() {
+    log_("restarting lockstep-address for " + address_.address + ", because it has died or hangs");
+    restart_.note();
 }
 
 void address_guard::launch() {

@@ -33,6 +33,7 @@ public:
 
 private:
     void keep_running();
+    void note_restart();
     void launch();
     int lock() const;
     pid_t pid() const;
