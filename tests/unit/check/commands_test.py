@@ -7,8 +7,8 @@ import unittest
 from harness.checks import SLOWNESS
 from harness.commands import run_entered
 
-# It lets the shell go on once nsenter has stopped too.
-STOP_AND_CONTINUE = """(until grep -q '^State:.T' /proc/$PPID/status; do sleep 0.01; done; kill -CONT $$) &
+# It lets the shell go on once nsenter has stopped too, or was killed at the time limit.
+STOP_AND_CONTINUE = """(while grep -qs '^State:.[^T]' /proc/$PPID/status; do sleep 0.01; done; kill -CONT $$) &
 kill -STOP $$; cat; exit 3"""
 ENTER = ["nsenter", "--pid=/proc/self/ns/pid", "--"]
 
