@@ -223,7 +223,7 @@ def a_command_waits_while_its_node_loads_a_version(it):
         waiting = subprocess.Popen(it.gamma.command("lockstep", "apply", "--dry-run"), stdout=subprocess.PIPE,
                                    stderr=subprocess.STDOUT, text=True)
         with contextlib.suppress(subprocess.TimeoutExpired):
-            waiting.wait(3)  # time for a refusal
+            waiting.wait(3 * SLOWNESS)  # time for a refusal
         it.gamma.shell("echo >/run/gate")
         said = waiting.communicate(timeout=60 * SLOWNESS)[0]
     finally:
