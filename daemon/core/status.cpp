@@ -199,6 +199,28 @@ void add_faults(const node_core& core, const host_status& host, cluster_status& 
     }
 }
 
+// A node without a replica knows a resource that has no record only by the reports of the others.
+std::set<std::string> resource_names(const node_core& core) {
+    std::set<std::string> names;
+    for (const auto& [name, record] : core.book().state().resources) {
+        if (!record.removed) {
+            names.insert(name);
+        }
+    }
+    for (const auto& [name, resource] : core.resources().all()) {
+        names.insert(name);
+    }
+    for (const node_id member : core.book().members()) {
+        for (const auto& [name, outlook] : health_on(core, member).takeovers) {
+            if (std::ranges::any_of(core.node().reports.of(name),
+                                    [](const auto& each) { return each.second.running; })) {
+                names.insert(name);
+            }
+        }
+    }
+    return names;
+}
+
 } // namespace
 
 cluster_status status_of(const node_core& core, const host_status& host) {
@@ -216,16 +238,7 @@ cluster_status status_of(const node_core& core, const host_status& host) {
         made.voters.push_back(voter_of(core, host, id, votes));
     }
     add_faults(core, host, made);
-    std::set<std::string> names;
-    for (const auto& [name, record] : book.state().resources) {
-        if (!record.removed) {
-            names.insert(name);
-        }
-    }
-    for (const auto& [name, resource] : core.resources().all()) {
-        names.insert(name);
-    }
-    for (const std::string& name : names) {
+    for (const std::string& name : resource_names(core)) {
         made.resources.push_back(resource_of(core, host, name));
     }
     if (node.plan.has_joint_decisions()) {

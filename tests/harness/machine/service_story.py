@@ -4,6 +4,7 @@ the disks; gamma votes, and runs the client. One story. An emulated processor ca
 MachineSite runs it in virtual machines, and tests/cluster/services/client_scenarios.py in booted namespaces.
 """
 
+import json
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
@@ -177,6 +178,16 @@ def a_planned_move(site: Site) -> None:
     site.clients_survive("planned move", move, site.beta)
 
 
+def primaries_known_to(machine: Machine, resource: str) -> list[str]:
+    resources = json.loads(machine.try_run("lockstep status --json")[1])["resources"]
+    return [node["name"] for each in resources if each["name"] == resource for node in each["nodes"] if node["primary"]]
+
+
+def the_voter_knows_the_new_primary(site: Site) -> None:
+    """Under Pacemaker this resource has no record, because the cluster was set up for lockstepd."""
+    until(lambda: primaries_known_to(site.gamma, site.resource) == ["beta"], "the status on gamma has beta as the Primary", 60)
+
+
 def one_command_grows_the_volumes_and_the_file_system(site: Site) -> None:
     def grow() -> None:
         site.gamma.run(f"lockstep grow {site.resource} 96M --yes", 900)
@@ -245,6 +256,7 @@ def story(is_pacemakers: bool, has_lvm: bool = False) -> list[Callable[[Site], N
             *([pacemaker_starts] if is_pacemakers else []),
             one_command_adds_the_service,
             a_planned_move,
+            the_voter_knows_the_new_primary,
             *([one_command_grows_the_volumes_and_the_file_system] if has_lvm else []),
             a_reboot_of_the_primary,
             a_power_loss_of_the_primary,
