@@ -21,26 +21,26 @@ foreach(story IN ITEMS nfs iscsi samba nfs_pacemaker)
   add_test(NAME services_${story}
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/service_scenarios.py ${CMAKE_BINARY_DIR}
                    ${LOCKSTEP_KEPT}/machine-images ${words})
-  set_tests_properties(services_${story} PROPERTIES LABELS services TIMEOUT 3600 RESOURCE_LOCK machines)
+  set_tests_properties(services_${story} PROPERTIES LABELS services TIMEOUT 3600 PROCESSORS 2)
 endforeach()
 add_test(NAME services_nfs_debian13
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/service_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images nfs)
-set_tests_properties(services_nfs_debian13 PROPERTIES LABELS services TIMEOUT 3600 RESOURCE_LOCK machines
+set_tests_properties(services_nfs_debian13 PROPERTIES LABELS services TIMEOUT 3600 PROCESSORS 2
                      ENVIRONMENT LOCKSTEP_GUESTS=trixie)
-# With the newest kernel that Debian offers for a release.
+# With the newest kernel that Debian offers for a release. One of the two machines does most of the work.
 foreach(story IN ITEMS stress ublk)
   add_test(NAME services_${story}_newest_kernel
            COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${story}_scenarios.py ${CMAKE_BINARY_DIR}
                    ${LOCKSTEP_KEPT}/machine-images)
   set_tests_properties(services_${story}_newest_kernel PROPERTIES LABELS services TIMEOUT 3600
-                       RESOURCE_LOCK machines ENVIRONMENT LOCKSTEP_GUESTS=trixie-backports)
+                       COST 300 ENVIRONMENT LOCKSTEP_GUESTS=trixie-backports)
 endforeach()
 add_test(NAME services_stress_without_io_uring
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/stress_scenarios.py ${CMAKE_BINARY_DIR}
                  ${LOCKSTEP_KEPT}/machine-images epoll)
 set_tests_properties(services_stress_without_io_uring PROPERTIES LABELS services TIMEOUT 3600
-                     RESOURCE_LOCK machines ENVIRONMENT LOCKSTEP_GUESTS=trixie-backports)
+                     COST 300 ENVIRONMENT LOCKSTEP_GUESTS=trixie-backports)
 # By `./check machines` only.
 add_test(NAME machine_three
          COMMAND python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/three_machines_scenarios.py ${CMAKE_BINARY_DIR}
