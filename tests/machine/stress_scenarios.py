@@ -22,7 +22,6 @@ from supervised import PROTECTED, start_daemons, until_served
 HAS_IO_URING = "epoll" not in sys.argv[3:]
 DISKS = ["64M", "3G"]
 MOUNTS = {"r0": "/mnt", "r1": "/srv"}
-# systemd stops a unit in which the OOM killer strikes, so the victims must not run in the unit of the test's agent.
 HOGS = "systemd-run -q --collect -u hogs -p OOMPolicy=continue sh -c 'while :; do tail /dev/zero; done'"
 # A file in memory leaves so little page cache that a writer and the starts of programs wait for most of the time. The amount
 # depends on the kernel, and a little more calls the OOM killer, so the file grows only while they wait less.

@@ -34,7 +34,6 @@ def buffered_writes_go_on_while_the_oom_killer_works(pair):
         same(alpha.run(f"cat /proc/{pid}/oom_score_adj"), "-1000\n")
         expect(int(alpha.run(f"grep VmLck /proc/{pid}/status").split()[1]) > 0, f"process {pid} has no locked memory")
     same(alpha.run("cat /proc/$(cat /run/idle)/oom_score_adj"), "0\n")
-    # systemd stops a unit in which the OOM killer strikes, so the victims must not run in the unit of the test's agent.
     alpha.run("(for _ in 1 2 3; do systemd-run --wait tail /dev/zero || true; done; touch /run/over) >/dev/null 2>&1 &\n"
               "until test -e /run/over; do dd if=/dev/zero of=/mnt/dirty bs=1M count=40 conv=notrunc || exit; done; "
               "echo kept >/mnt/last && sync /mnt/dirty /mnt/last", 600)
