@@ -9,55 +9,37 @@
 
 namespace lockstep::arbiter {
 
-namespace {
-
-// The higher version of a record. Two of one version are the same, or something is broken.
-template <class Record>
-bool replaces(const Record& other, const Record& best) {
-    return other.incarnation != 0 && (best.incarnation == 0 || best.at < other.at);
-}
-
-// Of the same cluster, or of none yet.
-bool belongs(const ledger_state& state, std::uint64_t incarnation) {
-    return state.cluster.incarnation == incarnation || state.cluster.incarnation == 0;
-}
-
-} // namespace
-
 ledger::ledger(node_id self, const std::optional<ledger_state>& kept, std::uint64_t nonce,
                ledger_ports& ports)
-    : self_(self), ports_(ports), state_(kept.value_or(ledger_state{})), nonce_(nonce),
-      on_disk_(state_) {}
+    : self_(self), ports_(ports), state_(kept.value_or(ledger_state{})), exchange_(self, nonce),
+      writer_(state_, [&ports](const ledger_state& state) { ports.store(state); }) {}
 
 // --- a configuration becomes a view ---
 
 void ledger::configured(const node_set& members) {
-    members_ = members;
+    exchange_.configured(members);
     for (const node_id each : members) {
         who_.excused.erase(each);
     }
-    nonces_.clear();
-    formats_.clear();
     leave_view(phase::gathering);
     start_over();
 }
 
 void ledger::alone() {
-    members_.clear();
+    exchange_.alone();
     leave_view(phase::alone);
 }
 
-// Everybody tells again what he has.
 void ledger::start_over() {
     device_.view_begins();
-    ports_.broadcast(present{++nonce_, codec_format});
+    ports_.broadcast(exchange_.announce());
 }
 
 void ledger::leave_view(phase next) {
     const bool was_open = open();
     ++revision_;
     phase_ = next;
-    told_.clear();
+    exchange_.forget_states();
     view_ = 0;
     best_ = {};
     who_.voters.clear();
@@ -74,7 +56,7 @@ void ledger::leave_view(phase next) {
 }
 
 void ledger::delivered(node_id from, const message& what) {
-    if (!members_.contains(from)) {
+    if (!members().contains(from)) {
         return;
     }
     ++revision_;
@@ -82,65 +64,37 @@ void ledger::delivered(node_id from, const message& what) {
 }
 
 void ledger::receive(node_id from, const present& what) {
-    const auto known = nonces_.find(from);
-    if (known != nonces_.end() && known->second == what.nonce) {
+    if (!exchange_.take(from, what)) {
         return;
     }
-    nonces_[from] = what.nonce;
-    formats_[from] = what.newest;
     leave_view(phase::gathering);
-    if (nonces_.size() == members_.size() && nonces_.at(self_) == nonce_) {
-        ports_.broadcast(hello{nonces_, state_, who_.excused, steady_, device_.is_offered(),
-                               device_.claims_fencing()});
+    if (exchange_.have_all_announced()) {
+        ports_.broadcast(hello{exchange_.nonces(), state_, who_.excused, steady_,
+                               device_.is_offered(), device_.claims_fencing()});
     }
 }
 
 void ledger::receive(node_id from, const hello& what) {
-    const auto own = nonces_.find(self_);
-    if (phase_ != phase::gathering || what.nonces != nonces_ || own == nonces_.end() ||
-        own->second != nonce_) {
-        return; // of an earlier configuration
-    }
-    told_[from] = what;
-    if (told_.size() == members_.size()) {
+    if (phase_ == phase::gathering && exchange_.take(from, what)) {
         weigh();
     }
 }
 
 // What all members have is known, to all of them alike.
 void ledger::weigh() {
-    std::uint64_t newest = 0;
-    for (const auto& [node, told] : told_) {
-        newest = std::max(newest, told.state.promised);
-    }
-    // Since somebody said that a node is off it may have come back: who was in the newest view
-    // knows.
-    who_.excused.clear();
-    for (const auto& [node, told] : told_) {
-        if (told.state.promised == newest) {
-            who_.excused.insert(told.excused.begin(), told.excused.end());
-        }
-    }
-    for (const node_id each : members_) {
-        who_.excused.erase(each);
-    }
-    if (members_.size() > 1) {
-        device_.common_view_weighed(device_terms(), is_sole_voter());
+    who_.excused = exchange_.excused();
+    if (members().size() > 1) {
+        device_.common_view_weighed(exchange_.device_terms(), is_sole_voter());
     }
     count_device();
-    next_view_ = newest + 1;
+    next_view_ = exchange_.newest_view() + 1;
     phase_ = phase::minority;
     judge();
 }
 
 // Whether the members can form a view, which all of them find alike.
 void ledger::judge() {
-    std::set<std::uint64_t> clusters;
-    for (const auto& [node, told] : told_) {
-        if (told.state.cluster.incarnation != 0) {
-            clusters.insert(told.state.cluster.incarnation);
-        }
-    }
+    std::set<std::uint64_t> clusters = exchange_.clusters();
     if (clusters.size() > 1) {
         ports_.problem("nodes of different clusters are in one group");
     }
@@ -153,43 +107,24 @@ void ledger::judge() {
     phase_ = phase::promising;
     state_.promised = view_;
     renew_sole_voter();
-    save();
+    writer_.save();
 }
 
 // Finds what is best of that cluster; whether those who have it can decide.
 bool ledger::can_form(std::uint64_t incarnation) {
-    best_ = {};
-    who_.voters.clear();
-    who_.steady.clear();
-    for (const auto& [node, told] : told_) {
-        if (!belongs(told.state, incarnation)) {
-            continue;
-        }
-        if (told.state.votes) {
-            who_.voters.insert(node);
-        }
-        if (told.steady) {
-            who_.steady.insert(node);
-        }
-        if (replaces(told.state.cluster, best_.cluster)) {
-            best_.cluster = told.state.cluster;
-        }
-        for (const auto& [name, record] : told.state.resources) {
-            resource_record& best = best_.resources[name];
-            if (record.at == best.at && record.lineage != best.lineage) {
-                ports_.problem(fmt::format("two different records of {} have one version", name));
-            }
-            if (replaces(record, best)) {
-                best = record;
-            }
-        }
+    merged_states found = exchange_.merged(incarnation);
+    for (const std::string& name : found.conflicts) {
+        ports_.problem(fmt::format("two different records of {} have one version", name));
     }
+    best_ = std::move(found.best);
+    who_.voters = found.voters;
+    who_.steady = found.steady;
     who_.sole = lone_half(best_.cluster, who_.voters);
     if (who_.sole && (format() < codec_format_of_two_nodes ||
-                      !may_decide_alone(told_.at(*who_.sole).state, *who_.sole))) {
+                      !may_decide_alone(exchange_.state_of(*who_.sole), *who_.sole))) {
         who_.sole.reset();
     }
-    return decided_by(members_);
+    return decided_by(members());
 }
 
 // The holder stores the right together with its promise. The other members get it with the view.
@@ -229,8 +164,9 @@ void ledger::receive(node_id from, const promised& what) {
 void ledger::open_view() {
     phase_ = phase::open;
     steady_ = who_.sole.value_or(self_) == self_; // no other node can win beside a sole voter
-    if (members_.size() > 1 && !who_.sole) {
-        device_.common_view_opened(device_terms(), nonces_.at(self_) == nonce_);
+    if (members().size() > 1 && !who_.sole) {
+        device_.common_view_opened(exchange_.device_terms(),
+                                   !exchange_.is_own_announcement_pending());
         count_device();
     }
     state_.cluster = best_.cluster;
@@ -239,28 +175,18 @@ void ledger::open_view() {
     for (auto& [name, record] : state_.resources) {
         record.at.view = view_;
     }
-    save();
+    writer_.save();
     ports_.view_moved();
 }
 
 // --- the quorum device ---
-
-quorum_device::terms ledger::device_terms() const {
-    quorum_device::terms made{told_.size() == 2};
-    for (const auto& [node, told] : told_) {
-        made.both_offer &= told.offers_device;
-        (node == self_ ? made.has_claimed_fencing : made.other_claims_fencing) |=
-            told.claims_fencing;
-    }
-    return made;
-}
 
 void ledger::claim_fencing(bool is_claimed) {
     follow_device(device_.claim_fencing(is_claimed));
 }
 
 void ledger::was_in_contact(instant when) {
-    if (open() && members_.size() == 2) {
+    if (open() && members().size() == 2) {
         device_.was_in_contact(when);
     }
 }
@@ -276,7 +202,7 @@ void ledger::corosync_counted(bool is_quorate, bool is_alone) {
 void ledger::follow_device(bool needs_common_view) {
     const bool had_vote = device_.has_vote();
     count_device();
-    if (needs_common_view && members_.size() == 2) {
+    if (needs_common_view && members().size() == 2) {
         start_over();
     } else if (device_.has_vote() && !had_vote && phase_ == phase::minority) {
         judge();
@@ -284,7 +210,7 @@ void ledger::follow_device(bool needs_common_view) {
 }
 
 void ledger::count_device() {
-    if (members_.size() == 1) {
+    if (members().size() == 1) {
         device_.take_vote(ports_.now());
     } else {
         device_.is_not_alone();
@@ -295,42 +221,22 @@ void ledger::count_device() {
 
 // --- the disk ---
 
-void ledger::save() {
-    changed_ = true;
-    if (storing_) {
-        return;
-    }
-    changed_ = false;
-    storing_ = true;
-    on_disk_ = state_;
-    ports_.store(on_disk_);
-}
-
 void ledger::stored() {
-    storing_ = false;
+    writer_.stored();
     if (std::exchange(founded_, false) && phase_ != phase::alone) {
         start_over();
     }
     tell_what_is_stored();
-    if (changed_) {
-        save();
-    }
+    writer_.catch_up();
 }
 
 void ledger::store_failed() {
-    storing_ = false;
-    changed_ = true;
+    writer_.failed();
     ports_.problem("the record could not be written: this node does not vote until it can");
 }
 
-void ledger::retry() {
-    if (changed_ && !storing_) {
-        save();
-    }
-}
-
 void ledger::tell_what_is_stored() {
-    if (view_ == 0 || on_disk_.promised != view_) {
+    if (view_ == 0 || writer_.written().promised != view_) {
         return;
     }
     if (phase_ == phase::promising && !std::exchange(told_promise_, true)) {
@@ -338,7 +244,8 @@ void ledger::tell_what_is_stored() {
     }
     if (open()) {
         tell_records();
-        if (on_disk_.votes && !who_.voters.contains(self_) && !std::exchange(told_vote_, true)) {
+        if (writer_.written().votes && !who_.voters.contains(self_) &&
+            !std::exchange(told_vote_, true)) {
             ports_.broadcast(votes_again{view_});
         }
     }
@@ -352,8 +259,8 @@ void ledger::tell_records() {
             all.records.push_back({name.empty(), name, record.at.counter, record.lineage});
         }
     };
-    add("", on_disk_.cluster, cluster_);
-    for (const auto& [name, record] : on_disk_.resources) {
+    add("", writer_.written().cluster, cluster_);
+    for (const auto& [name, record] : writer_.written().resources) {
         add(name, record, resources_[name]);
     }
     if (!all.records.empty()) {
@@ -421,7 +328,7 @@ void ledger::check(std::string_view name, const record_head& record, progress& k
 }
 
 void ledger::finish_change_of_voters() {
-    if (!state_.cluster.before.empty() && self_ == *members_.begin()) {
+    if (!state_.cluster.before.empty() && self_ == *members().begin()) {
         propose_cluster(finish_nodes{});
     }
 }
@@ -438,7 +345,7 @@ void ledger::regain_vote() {
         }
     }
     state_.votes = true;
-    save();
+    writer_.save();
 }
 
 void ledger::receive(node_id from, const votes_again& what) {
@@ -450,11 +357,11 @@ void ledger::receive(node_id from, const votes_again& what) {
 }
 
 void ledger::receive(node_id /*from*/, const excuse& what) {
-    if (!knows_all() || members_.contains(what.node)) {
+    if (!knows_all() || members().contains(what.node)) {
         return; // said in an earlier configuration
     }
     who_.excused.insert(what.node);
-    if (members_.size() == 1 && state_.cluster.nodes.contains(what.node)) {
+    if (members().size() == 1 && state_.cluster.nodes.contains(what.node)) {
         device_.other_is_off(ports_.now());
         count_device();
     }
@@ -471,7 +378,7 @@ void ledger::receive(node_id from, const proposal& what) {
     if (!open()) {
         return;
     }
-    const node_id first = *members_.begin();
+    const node_id first = *members().begin();
     if (what.is == proposal::stage::asked) {
         if (self_ == first) {
             order(from, what);
@@ -482,7 +389,7 @@ void ledger::receive(node_id from, const proposal& what) {
             ports_.judged(what.resource, accepted);
         }
         if (accepted) {
-            save();
+            writer_.save();
         } else if (what.cluster && what.is == proposal::stage::ordered) {
             finish_change_of_voters(); // this void proposal may have taken the place of that one
         }
@@ -510,7 +417,7 @@ version ledger::present_version(const proposal& of) const {
 }
 
 bool ledger::judge(const proposal& what) {
-    const circumstances now{what.proposer, members_};
+    const circumstances now{what.proposer, members()};
     progress& known = what.cluster ? cluster_ : resources_[what.resource];
     const auto found = state_.resources.find(what.resource);
     const resource_record present =
@@ -554,17 +461,15 @@ bool ledger::propose_cluster(const change& what) {
 }
 
 bool ledger::found_cluster(std::uint64_t incarnation, std::uint32_t votes) {
-    const bool others = std::any_of(told_.begin(), told_.end(), [](const auto& each) {
-        return each.second.state.cluster.incarnation != 0;
-    });
-    if (state_.cluster.incarnation != 0 || others || incarnation == 0 || votes == 0) {
+    if (state_.cluster.incarnation != 0 || !exchange_.clusters().empty() || incarnation == 0 ||
+        votes == 0) {
         return false;
     }
     state_.votes = true;
     state_.cluster.incarnation = incarnation;
     state_.cluster.nodes = {{self_, votes}};
     founded_ = true;
-    save();
+    writer_.save();
     return true;
 }
 
@@ -589,12 +494,12 @@ bool ledger::force_majority() {
         record.at = {state_.promised, record.at.counter + 1};
     }
     founded_ = true;
-    save();
+    writer_.save();
     return true;
 }
 
 void ledger::say_off(node_id node) {
-    if (phase_ != phase::alone && !members_.contains(node)) {
+    if (phase_ != phase::alone && !members().contains(node)) {
         ports_.broadcast(excuse{node});
     }
 }
@@ -606,7 +511,7 @@ node_set ledger::off_to_decide() const {
     node_set absent;
     for (const vote_list* list : {&best_.cluster.nodes, &best_.cluster.before}) {
         for (const auto& [node, votes] : *list) {
-            if (!members_.contains(node)) {
+            if (!members().contains(node)) {
                 absent.insert(node);
             }
         }
@@ -614,11 +519,11 @@ node_set ledger::off_to_decide() const {
     electorate without = who_;
     without.excused.insert(absent.begin(), absent.end());
     without.has_device_vote = device_.would_win_by_fencing(ports_.now());
-    return decisive(best_.cluster, members_, without) ? absent : node_set{};
+    return decisive(best_.cluster, members(), without) ? absent : node_set{};
 }
 
 bool ledger::would_decide_without(node_id lost, bool is_fenced) const {
-    node_set others = members_;
+    node_set others = members();
     others.erase(lost);
     electorate then = who_;
     then.steady = others;
@@ -632,13 +537,13 @@ bool ledger::would_decide_without(node_id lost, bool is_fenced) const {
 bool ledger::would_decide_with(const vote_list& nodes) const {
     cluster_record then;
     then.nodes = nodes;
-    return open() && decisive(then, members_, who_);
+    return open() && decisive(then, members(), who_);
 }
 
 node_set ledger::members_without_record() const {
     node_set found;
     for (const auto& [node, votes] : best_.cluster.nodes) {
-        if (phase_ == phase::minority && members_.contains(node) && !who_.voters.contains(node)) {
+        if (phase_ == phase::minority && members().contains(node) && !who_.voters.contains(node)) {
             found.insert(node);
         }
     }
@@ -649,27 +554,6 @@ bool ledger::is_stuck_adding(node_id node) const {
     const cluster_record& list = best_.cluster;
     return members_without_record() == node_set{node} && list.nodes.size() == 2 &&
            list.before.size() == 1 && list.before.contains(self_);
-}
-
-std::uint8_t ledger::format() const {
-    if (!knows_format()) {
-        return codec_format_oldest; // somebody has not said yet what he knows
-    }
-    std::uint8_t lowest = codec_format;
-    for (const auto& [node, newest] : formats_) {
-        lowest = std::min(lowest, newest);
-    }
-    return lowest;
-}
-
-node_set ledger::members_older_than(std::uint8_t format) const {
-    node_set older;
-    for (const auto& [node, newest] : formats_) {
-        if (newest < format) {
-            older.insert(node);
-        }
-    }
-    return older;
 }
 
 const resource_record* ledger::committed_resource(const std::string& name) const {

@@ -14,10 +14,12 @@
 #include <string>
 #include <string_view>
 
+#include "daemon/arbiter/ledger_writer.hpp"
 #include "daemon/arbiter/message.hpp"
 #include "daemon/arbiter/quorum_device.hpp"
 #include "daemon/arbiter/record.hpp"
 #include "daemon/arbiter/sole_voter.hpp"
+#include "daemon/arbiter/state_exchange.hpp"
 #include "daemon/arbiter/votes.hpp"
 
 namespace lockstep::arbiter {
@@ -48,6 +50,8 @@ public:
     // `kept`: what the disk holds; none if there is no file. `nonce`: random.
     ledger(node_id self, const std::optional<ledger_state>& kept, std::uint64_t nonce,
            ledger_ports& ports);
+    ledger(const ledger&) = delete;
+    ledger& operator=(const ledger&) = delete;
 
     // --- what happens ---
 
@@ -59,7 +63,7 @@ public:
     // The last store() is durable; or has failed, and will be tried again when retry() is called.
     void stored();
     void store_failed();
-    void retry();
+    void retry() { writer_.catch_up(); }
     // See quorum_device.hpp. Corosync's count is passed on after the connection that it came by.
     void device_connected(std::uint64_t connection);
     void corosync_counted(bool is_quorate, bool is_alone);
@@ -106,12 +110,14 @@ public:
     // there is one. `resource`: empty for the cluster's.
     bool settled(const std::string& resource) const;
     std::uint64_t view() const { return view_; }
-    const node_set& members() const { return members_; }
+    const node_set& members() const { return exchange_.members(); }
     // In which messages and the state are written: the newest that all members know.
-    std::uint8_t format() const;
+    std::uint8_t format() const { return exchange_.format(); }
     // Until each member has named its newest format, format() is the oldest one.
-    bool knows_format() const { return !members_.empty() && formats_.size() == members_.size(); }
-    node_set members_older_than(std::uint8_t format) const;
+    bool knows_format() const { return exchange_.knows_format(); }
+    node_set members_older_than(std::uint8_t format) const {
+        return exchange_.members_older_than(format);
+    }
     // It grows whenever the members or the records may have changed.
     std::uint64_t revision() const { return revision_; }
     const ledger_state& state() const { return state_; }
@@ -153,13 +159,12 @@ private:
     void start_over();
     void leave_view(phase next);
     // This node has a new record to tell, or has asked for a new view.
-    bool is_restarting() const { return founded_ || nonces_.at(self_) != nonce_; }
+    bool is_restarting() const { return founded_ || exchange_.is_own_announcement_pending(); }
     bool knows_all() const { return phase_ >= phase::minority; }
     void weigh();
     void judge();
     bool can_form(std::uint64_t incarnation);
     void open_view();
-    void save();
     void tell_what_is_stored();
     void tell_records();
     void check_all();
@@ -168,7 +173,6 @@ private:
     void regain_vote();
     void renew_sole_voter();
     void end_sole_view();
-    quorum_device::terms device_terms() const;
     void follow_device(bool needs_common_view);
     void count_device();
     bool decided_by(const node_set& nodes) const;
@@ -179,16 +183,12 @@ private:
     std::uint64_t revision_ = 0;
 
     phase phase_ = phase::alone;
-    node_set members_;
     electorate who_;
     quorum_device device_;
-    bool steady_ = false; // was in an open view since the start
-
-    // Gathering.
-    std::uint64_t nonce_;
-    node_map<std::uint64_t> nonces_;
-    node_map<std::uint8_t> formats_; // the newest that each member knows
-    std::map<node_id, hello> told_;
+    bool steady_ = false;  // was in an open view since the start
+    bool founded_ = false; // a cluster, which nobody was told of yet
+    state_exchange exchange_;
+    ledger_writer writer_;
 
     // The view that is being formed, or is open.
     std::uint64_t next_view_ = 0; // what it will be
@@ -199,12 +199,6 @@ private:
     bool told_vote_ = false;
     progress cluster_;
     std::map<std::string, progress, std::less<>> resources_;
-
-    // The disk.
-    ledger_state on_disk_; // what the store under way, or the last one, holds
-    bool storing_ = false;
-    bool changed_ = false; // since that store was begun
-    bool founded_ = false; // a cluster, which nobody was told of yet
 };
 
 } // namespace lockstep::arbiter
