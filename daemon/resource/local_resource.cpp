@@ -31,7 +31,10 @@ constexpr unsigned promotions_tried = 3;
 local_resource::local_resource(node_situation& node, resource_terms terms)
     : node_(node), terms_(std::move(terms)),
       driver_(node.arbiter, node.out, name(), [this](const auto& how) { promotion_ended(how); }),
-      services_(node.out, name(), terms_.policy.services) {
+      services_(node.out, name(), terms_.policy.services),
+      escalation_(node, driver_, state_, name(),
+                  {[this](auto how) { forced_demotion_begins(how); },
+                   [this] { forced_demotion_ended(); }}) {
     node_.arbiter.serve(terms_.arbitration);
     node_.plan.set_own_rules(name(), terms_.rules());
     node_.relations.enter(*this);
@@ -219,7 +222,7 @@ void local_resource::check_invariants() const {
     LOCKSTEP_CHECK(!waits_for_dependents() || is_to_serve() || must_step_down());
     LOCKSTEP_CHECK(!services_.was_told_to_run() || services_goal_ != services_goal::stop);
     LOCKSTEP_CHECK(!state_.is<resource_states::blocked>() || pause_.is_on());
-    LOCKSTEP_CHECK(escalated_ == escalation::none || !(is_to_serve() || is_free()));
+    LOCKSTEP_CHECK(escalated() == escalation::none || !(is_to_serve() || is_free()));
 }
 
 placement::local_situation local_resource::situation() const {
@@ -312,8 +315,7 @@ void local_resource::look() {
     follow_goal(with_patience(goal_of(placement::duty_of(now)), now), now.asked_to_promote);
     serve();
     if (is_to_serve() || is_free()) {
-        has_served_ = is_to_serve();
-        escalated_ = escalation::none;
+        escalation_.settled(is_to_serve());
     }
     const bool is_frozen =
         engine_->lacks_quorum || (!now.majority && !is_mesh() && !engine_->suspended.empty());
@@ -535,7 +537,7 @@ bool local_resource::is_giving_up() const {
            (must_step_down() &&
             (waits_for_dependents() || services == chain_state::looking ||
              services == chain_state::stopping || state_.is<resource_states::demoting>() ||
-             escalated_ == escalation::forced_demotion));
+             escalated() == escalation::forced_demotion));
 }
 
 void local_resource::step_down() {
@@ -591,44 +593,21 @@ void local_resource::stepped_down(const arbiter::command_end& how) {
 }
 
 void local_resource::escalate() {
-    if (!is_automatic() || !has_served_ || is_to_serve() || !demoting_.empty() ||
-        probed_.maintenance ||
-        !std::ranges::all_of(terms_.policy.services, &services::service_step::kill_users)) {
-        return;
-    }
-    if (!engine_->primary) {
-        escalated_ = escalation::fencing;
-    } else if (!must_step_down()) {
-        escalated_ = escalation::watchdog;
-    } else if (escalated_ != escalation::forced_demotion && escalated_ != escalation::kill_engine) {
-        escalated_ = escalation::forced_demotion;
-        driver_.sync([this](const result<std::string>& how) { demote_by_force(how); });
+    if (is_automatic() && !is_to_serve() && demoting_.empty() && !probed_.maintenance &&
+        std::ranges::all_of(terms_.policy.services, &services::service_step::kill_users)) {
+        escalation_.escalate(is_serving());
     }
 }
 
-void local_resource::demote_by_force(const result<std::string>& how) {
-    if (escalated_ != escalation::forced_demotion) {
-        return;
-    }
-    if (!must_step_down()) {
-        escalated_ = escalation::none;
-        return;
-    }
-    using force = arbiter::trouble::force;
-    pause_.note_force(how ? force::after_sync : force::without_sync, node_.out.now());
-    node_.out.problem(fmt::format(
-        "resource {}: the engine is demoted by force, so that another node can take over; {}",
-        name(), how ? "its file systems were synced" : how.error().text()));
+void local_resource::forced_demotion_begins(arbiter::trouble::force how) {
+    pause_.note_force(how, node_.out.now());
     node_.out.wake_resources_at(wakes());
     node_.out.changed();
-    node_.arbiter.steps_down(name(), true);
-    driver_.run(arbiter::engine_command::demote_with_errors,
-                [this](const arbiter::command_end& end) {
-                    node_.arbiter.demoted(name());
-                    escalated_ = end.good() ? escalated_ : escalation::kill_engine;
-                    services_.repeat(); // a stop that waited for the device can succeed now
-                    look();
-                });
+}
+
+void local_resource::forced_demotion_ended() {
+    services_.repeat(); // a stop that waited for the device can succeed now
+    look();
 }
 
 // --- requests ---

@@ -17,6 +17,7 @@
 #include "daemon/resource/planned_move.hpp"
 #include "daemon/resource/resource_state.hpp"
 #include "daemon/resource/service_control.hpp"
+#include "daemon/resource/stop_escalation.hpp"
 
 namespace lockstep::daemon {
 
@@ -29,16 +30,6 @@ struct probed_facts {
     bool disk_hangs = false; // also after it was detached for that
 
     bool operator==(const probed_facts&) const = default;
-};
-
-// How far a failed stop or demotion has escalated. It lasts until the resource is free, or serves
-// again. lockstepd's health checks carry out the last three.
-enum class escalation : std::uint8_t {
-    none,
-    forced_demotion,
-    kill_engine,
-    watchdog, // this node has no majority that could fence it
-    fencing,
 };
 
 // A majority that is lost for less than this is not missed by services: a view is formed anew
@@ -96,7 +87,7 @@ public:
     bool is_in_maintenance() const { return probed_.maintenance; }
     const resource_state& state() const { return state_; }
     bool must_step_down() const { return state_.goal() == resource_goal::demote; }
-    escalation escalated() const { return escalated_; }
+    escalation escalated() const { return escalation_.stage(); }
     const arbiter::resource_record* record() const; // the committed one
     const placement::decision& decision() const { return node_.plan.of(name()); }
     placement::choice chosen() const { return decision().chosen; }
@@ -170,7 +161,8 @@ private:
     void step_down();
     void stepped_down(const arbiter::command_end& how);
     void escalate();
-    void demote_by_force(const result<std::string>& how);
+    void forced_demotion_begins(arbiter::trouble::force how);
+    void forced_demotion_ended();
 
     node_situation& node_;
     resource_terms terms_;
@@ -193,8 +185,7 @@ private:
     std::optional<std::string> stop_failure_;
     failure_pause pause_;
     unsigned failed_promotions_ = 0;
-    escalation escalated_ = escalation::none;
-    bool has_served_ = false; // since the services were last stopped
+    stop_escalation escalation_;
 
     // These delay the change of an input, in any state.
     arbiter::instant goal_waits_until_ = arbiter::never; // see with_patience()
