@@ -1,5 +1,6 @@
 #include "ocf/course.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -13,6 +14,7 @@ using namespace std::chrono_literals;
 constexpr auto between_tries = 1s;
 constexpr auto between_looks = 200ms;
 constexpr int tries_to_bring_up = 2;
+constexpr int tries_while_it_changes = 6;
 // A peer that died a moment ago is Primary for us until the link's time-out.
 constexpr auto patience_with_primary = 15s;
 // drbdadm's exit code without access to current data.
@@ -104,13 +106,21 @@ step course::start(const resource_state& now, duration elapsed) {
     if (is_up) {
         return bring_up(now, elapsed);
     }
-    if (tries_[adjust] == tries_to_bring_up) {
+    // An administrator's drbdadm may be bringing it up too, and each of its steps makes ours fail.
+    // After a failed start Pacemaker would keep the replica down until a cleanup.
+    if (std::ranges::count(now.disks, state::disk::attaching) != 0) {
+        return wait(between_looks);
+    }
+    const bool has_changed =
+        now.disks != before_try_.disks || now.peers.size() != before_try_.peers.size();
+    if (tries_[adjust] >= (has_changed ? tries_while_it_changes : tries_to_bring_up)) {
         return fails(fmt::format("resource {} can't be started", name),
                      fmt::format("drbdadm up {} shows the error", name));
     }
     if (!now.running && tries_[deed::check_resize] == 0) {
         return try_again(deed::check_resize);
     }
+    before_try_ = now;
     return try_again(adjust);
 }
 

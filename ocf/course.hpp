@@ -72,6 +72,7 @@ private:
     std::map<deed, int> tries_;
     deed last_ = deed::none;
     deed_end last_end_;
+    resource_state before_try_;           // of the last adjust
     bool was_running_ = false;            // before start
     std::optional<duration> waits_since_; // for the peer, in start
 };

@@ -82,6 +82,32 @@ void start_gives_up_after_the_second_failure(void**) {
     assert_true(why.find("plug it in") != std::string::npos);
 }
 
+resource_state with_disk(state::disk disk) {
+    resource_state now = running();
+    now.disks = {disk};
+    return now;
+}
+
+void start_outlasts_a_drbdadm_that_brings_it_up_too(void**) {
+    journey it("start");
+    it.does(down, deed::check_resize);
+    it.does(down, deed::adjust, failed);
+    it.does(with_disk(state::disk::diskless), deed::adjust, failed);
+    assert_int_equal(it.at(with_disk(state::disk::attaching)).what, deed::none);
+    it.does(with_disk(state::disk::outdated), deed::adjust);
+    it.ends(running(), code_success);
+}
+
+void start_gives_up_a_disk_that_comes_and_goes(void**) {
+    journey it("start");
+    it.does(down, deed::check_resize);
+    for (int round = 0; round < 3; ++round) {
+        it.does(with_disk(state::disk::diskless), deed::adjust, failed);
+        it.does(with_disk(state::disk::failed), deed::adjust, failed);
+    }
+    it.ends(with_disk(state::disk::diskless), code_failure);
+}
+
 void start_of_what_runs_only_adjusts_it(void**) {
     journey it("start");
     it.does(running(), deed::adjust, failed);
@@ -168,6 +194,8 @@ int main() {
         cmocka_unit_test(start_brings_it_up_and_waits_for_the_peer),
         cmocka_unit_test(start_does_not_wait_for_ever_for_the_peer),
         cmocka_unit_test(start_gives_up_after_the_second_failure),
+        cmocka_unit_test(start_outlasts_a_drbdadm_that_brings_it_up_too),
+        cmocka_unit_test(start_gives_up_a_disk_that_comes_and_goes),
         cmocka_unit_test(start_of_what_runs_only_adjusts_it),
         cmocka_unit_test(start_can_leave_the_network_to_promote),
         cmocka_unit_test(promote_is_tried_until_it_works),
