@@ -141,8 +141,8 @@ void notifier::watch_services() {
     }
 }
 
-bool notifier::has_addressee(const std::string& event, const std::string& resource) const {
-    return !rules_.audience_of(event, resource).notify.empty();
+bool notifier::has_addressee(const std::string& kind, const std::string& resource) const {
+    return !rules_.audience_of(kind, resource).notify.empty();
 }
 
 void notifier::watch_verdicts() {

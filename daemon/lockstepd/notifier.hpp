@@ -59,7 +59,7 @@ private:
     void deliver(const std::vector<supervision::notice>& batch, const handlers::audience& how);
     void run_program(const std::vector<supervision::notice>& batch, const handlers::addressee& to,
                      std::chrono::seconds limit, const std::vector<delivery*>& parts);
-    bool has_addressee(const std::string& event, const std::string& resource) const;
+    bool has_addressee(const std::string& kind, const std::string& resource) const;
 
     const node_environment& env_;
     const local_resources& resources_;
