@@ -483,9 +483,9 @@ def a_killed_keeper_leaves_the_engine_able_to_take_the_node_away(make):
     server.ask("remove")
     expect(device_numbers(server.node()) is None, "the node is still there")
     server.end()
-    # The loop device, useless without its engine, goes when the next one begins.
-    make().do("configure")
-    until(lambda: our_loops() == [], "the loop device is gone")
+    # No node names the loop device any more. Each new minor examines a random hundred of the machine's devices.
+    successor = make()
+    until(lambda: successor.ask("configure") == "ok" and our_loops() == [], "the loop device is gone")
 
 
 def two_resources_do_not_disturb_each_other(make):
