@@ -19,8 +19,10 @@ def filters(node):
 def hang_of_the_primary(cluster, client):
     """Returns whether the address was silent while the old Primary still had it."""
     old = client.until_served()
+    # Less than two seconds lie between the end of the lease and the expiry of an address that was just renewed.
+    until(lambda: "valid_lft 3sec" in old.run("ip", "address", "show", "dev", "eth0"), "the address is renewed")
     with stopped()(old):
-        until(lambda: not client.witness.gets_answer(old), "the address is silent")
+        until(lambda: not client.witness.gets_answer(old), "the address is silent", interval=0.02)
         was_filtered = old.has_address()
         client.check_safety()
     cluster.until_redundant()
