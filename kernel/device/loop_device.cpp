@@ -127,8 +127,9 @@ bool has_file(int number) {
     return ::access(("/sys/block/loop" + std::to_string(number) + "/loop").c_str(), F_OK) == 0;
 }
 
-// Each new minor searches, so a complete search would take quadratic time with many resources.
-// Other programs' devices have their own limit, so that they cannot hide ours.
+// Each new minor searches, and an examination may start a process, so their number is limited.
+// Reading a label is cheap. Each kind of device has its own limit, so that none hides another:
+// ours whose creator has ended, the rest of ours, and those of other programs.
 std::vector<int> loops_to_examine(std::optional<std::uint64_t> suspect) {
     constexpr std::size_t examined_max = 100;
     std::vector<int> all = all_loops();
@@ -139,8 +140,11 @@ std::vector<int> loops_to_examine(std::optional<std::uint64_t> suspect) {
     }
     const auto low = std::partition(
         all.begin(), all.end(), [first = first_loop_number()](int each) { return each >= first; });
+    const auto rest = std::partition(all.begin(), low,
+                                     [](int each) { return has_creator_ended(loop_label(each)); });
     std::minstd_rand random(std::random_device{}());
-    std::sample(all.begin(), low, std::back_inserter(chosen), examined_max, random);
+    std::sample(all.begin(), rest, std::back_inserter(chosen), examined_max, random);
+    std::sample(rest, low, std::back_inserter(chosen), examined_max, random);
     std::sample(low, all.end(), std::back_inserter(chosen), examined_max, random);
     return chosen;
 }

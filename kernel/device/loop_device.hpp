@@ -52,7 +52,8 @@ loop_release release_loop(int number, const std::string& label, bool force);
 // Removes a device of ours after its release.
 void retire_loop(int number);
 // Removes those that were still open at their release, and those of dead engines, whose labels it
-// returns. It examines the device `suspect` and then a random hundred, for at most a second.
+// returns. For at most a second it examines the device `suspect`, those whose creator has ended,
+// and a random sample of the others.
 std::vector<std::string> remove_abandoned_loops(std::optional<std::uint64_t> suspect);
 // Its size now; 0: it is not there any more.
 std::uint64_t loop_bytes(int number);

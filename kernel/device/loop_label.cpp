@@ -13,6 +13,7 @@ namespace lockstep::device {
 namespace {
 
 constexpr const char* prefix = "lockstep";
+constexpr const char* kept = "kept-";
 
 std::string pid_namespace() {
     struct stat found = {};
@@ -55,7 +56,7 @@ std::string process_identity(int pid) {
 std::string make_loop_label(std::uint32_t minor, bool outlives_process, device_kind kind) {
     static unsigned count = 0;
     return std::string(prefix) + ':' + label_word(kind) + std::to_string(minor) + ':' +
-           (outlives_process ? "kept-" : "") + process_identity(::getpid()) + ':' +
+           (outlives_process ? kept : "") + process_identity(::getpid()) + ':' +
            std::to_string(++count);
 }
 
@@ -71,6 +72,13 @@ bool is_local_label(const std::string& label) {
 bool is_label_of_the_dead(const std::string& label) {
     const std::vector<std::string> parts = split(label);
     return is_local_label(label) && start_time(parts[3]) != parts[4];
+}
+
+bool has_creator_ended(const std::string& label) {
+    const std::vector<std::string> parts = split(label);
+    return is_loop_label(label) &&
+           (parts[2] == pid_namespace() || parts[2] == kept + pid_namespace()) &&
+           start_time(parts[3]) != parts[4];
 }
 
 } // namespace lockstep::device

@@ -26,5 +26,7 @@ bool is_local_label(const std::string& label);
 // Whether it is a label of ours whose process is known to be gone. Processes of other containers
 // are not judged.
 bool is_label_of_the_dead(const std::string& label);
+// The same, but also for a device that outlives its process. A successor may serve that one.
+bool has_creator_ended(const std::string& label);
 
 } // namespace lockstep::device

@@ -440,13 +440,21 @@ def the_next_engine_cleans_up_when_the_keeper_was_killed_too(make):
     tool("dd", f"if={second.node()}", "of=/dev/null", "bs=4k", "count=1", "iflag=direct")
 
 
-def the_next_engine_finds_the_dead_device_among_a_thousand(make):
+def among_a_thousand_loop_devices(test, make):
     others = range(20_000, 21_000)
     disks.add_loop_devices(others)
     try:
-        the_next_engine_cleans_up_when_the_keeper_was_killed_too(make)
+        test(make)
     finally:
         disks.remove_loop_devices(others)
+
+
+def the_next_engine_finds_the_dead_device_among_a_thousand(make):
+    among_a_thousand_loop_devices(the_next_engine_cleans_up_when_the_keeper_was_killed_too, make)
+
+
+def the_next_engine_finds_a_dead_device_without_a_node_among_a_thousand(make):
+    among_a_thousand_loop_devices(a_killed_keeper_leaves_the_engine_able_to_take_the_node_away, make)
 
 
 def the_next_engine_cleans_up_after_a_container_that_was_killed(make):
@@ -483,9 +491,9 @@ def a_killed_keeper_leaves_the_engine_able_to_take_the_node_away(make):
     server.ask("remove")
     expect(device_numbers(server.node()) is None, "the node is still there")
     server.end()
-    # No node names the loop device any more. Each new minor examines a random hundred of the machine's devices.
-    successor = make()
-    until(lambda: successor.ask("configure") == "ok" and our_loops() == [], "the loop device is gone")
+    # The loop device, useless without its engine, goes when the next one begins.
+    make().do("configure")
+    until(lambda: our_loops() == [], "the loop device is gone")
 
 
 def two_resources_do_not_disturb_each_other(make):
@@ -535,6 +543,7 @@ TESTS = [
     kills_at_any_moment_of_publication_leave_nothing,
     the_next_engine_cleans_up_when_the_keeper_was_killed_too,
     the_next_engine_finds_the_dead_device_among_a_thousand,
+    the_next_engine_finds_a_dead_device_without_a_node_among_a_thousand,
     the_next_engine_cleans_up_after_a_container_that_was_killed,
     a_loop_device_detached_by_hand_takes_the_node_to_rest,
     a_killed_keeper_leaves_the_engine_able_to_take_the_node_away,
