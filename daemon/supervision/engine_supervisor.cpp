@@ -293,8 +293,10 @@ void engine_supervisor::examine_detached(watched_disk& disk, const volume_snapsh
     }
     const bool has_failed =
         std::exchange(disk.attached->disk_errors, volume.disk_errors) < volume.disk_errors;
-    if (has_failed && now >= disk.errors_forgiven_from &&
-        disk.attached->disk.on_io_error == options::on_io_error::detach) {
+    if (volume.detach_requested) {
+        disk.attach_until = 0;
+    } else if (has_failed && now >= disk.errors_forgiven_from &&
+               volume.disk.on_io_error == options::on_io_error::detach) {
         disk.attach_until = now + errors_transient_for;
         disk.errors_forgiven_from = now + errors_forgiven_every;
     }

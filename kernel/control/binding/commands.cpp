@@ -96,6 +96,7 @@ snapshot resource_target::commands::look() const {
         const std::optional<bool> open = around_.device_open(number);
         volume.open = open.value_or(false);
         volume.open_is_known = open.has_value();
+        volume.detach_requested = detach_requested_.contains(number);
         around_.describe_device(volume);
         if (const auto opening = opening_.find(number); opening != opening_.end()) {
             volume.waiting_for = fmt::format("opening {}", opening->second);
@@ -332,6 +333,7 @@ void resource_target::commands::del_minor(const replica::volume_status& volume,
         resource_.remove_volume(number, [this, number, done](const replica::outcome& end) {
             if (end.ok) {
                 diskless_by_intention_.erase(number);
+                detach_requested_.erase(number);
             }
             observed_();
             done(to_reply(end));
@@ -397,7 +399,9 @@ void resource_target::commands::opened(const request& what, replica::volume_numb
     properties.peer_node_id = what.peer_node_id;
     resource_.attach(volume, properties, options,
                      [this, volume, done](const replica::outcome& end) {
-                         if (!end.ok) {
+                         if (end.ok) {
+                             detach_requested_.erase(volume);
+                         } else {
                              places_.erase(volume);
                              around_.close_disk(volume);
                          }
@@ -407,12 +411,13 @@ void resource_target::commands::opened(const request& what, replica::volume_numb
 
 void resource_target::commands::detach(const request& what, replica::volume_number volume,
                                        on_reply done) {
-    if (!what.by_intention) {
-        return resource_.detach(volume, what.force, answering(std::move(done)));
-    }
     resource_.detach(volume, what.force,
-                     [this, volume, done = std::move(done)](const replica::outcome& end) {
+                     [this, volume, by_intention = what.by_intention,
+                      done = std::move(done)](const replica::outcome& end) {
                          if (end.ok) {
+                             detach_requested_.insert(volume);
+                         }
+                         if (end.ok && by_intention) {
                              diskless_by_intention_.insert(volume);
                              resource_.become_client(volume);
                              observed_();

@@ -70,6 +70,7 @@ private:
     std::set<replica::volume_number> creating_;
     std::map<std::uint32_t, std::string> opening_; // disks, by volume number
     std::set<std::uint32_t> diskless_by_intention_;
+    std::set<std::uint32_t> detach_requested_;
     struct path {
         std::string local;
         std::string peer;

@@ -90,6 +90,7 @@ struct volume_snapshot {
     std::uint64_t disk_errors = 0;     // failed requests since the engine started
     std::uint64_t disk_stalled_ms = 0; // the sum of its long silences since the attach
     bool disk_unreadable = false;      // the last probe of the idle disk has failed
+    bool detach_requested = false;     // since the last successful attach, also of a failed disk
 
     bool operator==(const volume_snapshot&) const = default;
 };

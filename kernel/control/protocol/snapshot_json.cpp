@@ -62,6 +62,7 @@ constexpr auto volume_table = std::make_tuple(
     named{"disk-silent-ms", &volume_snapshot::disk_silent_ms},
     named{"disk-stalled-ms", &volume_snapshot::disk_stalled_ms},
     named{"detaching", &volume_snapshot::is_detaching},
+    named{"detach-requested", &volume_snapshot::detach_requested},
     named{"disk-unreadable", &volume_snapshot::disk_unreadable},
     named{"disk-errors", &volume_snapshot::disk_errors},
     named{"may-lack-writes", &volume_snapshot::may_lack_writes},

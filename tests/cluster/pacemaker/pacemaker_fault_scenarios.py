@@ -152,11 +152,10 @@ def the_disk_of_the_active_node_fails(it):
         it.fail_writes(old, True)
         it.expect(writes(it.other(old)), seconds=60)
         it.goes_on()
+        it.by_hand(old, "detach")  # which ends lockstepd's own attempts to attach it
+        it.goes_on()
         it.fail_writes(old, False)
-        it.by_hand(old, "detach")
-        # For a minute after an error lockstepd attaches the disk too, and it may be first.
-        expect(it.by_hand(old, "attach") or not old.run("drbdadm", "dstate", "r0").startswith(("Diskless", "Failed")),
-               "a mended disk is not taken")
+        expect(it.by_hand(old, "attach"), "a mended disk is not taken")
         it.mend()
 
 

@@ -130,6 +130,23 @@ void a_disk_that_a_person_detached_stays_detached(void**) {
     assert_int_equal(it.count(action::attach_disk, 600), 0);
 }
 
+void a_detach_ends_the_attempts_to_attach_a_failed_disk(void**) {
+    watched it;
+    it.volume().state.disk = state::disk::diskless;
+    ++it.volume().disk_errors;
+    assert_int_equal(it.count(action::attach_disk, 5), 1);
+    it.volume().detach_requested = true;
+    assert_int_equal(it.count(action::attach_disk, 600), 0);
+}
+
+void a_policy_that_changed_just_before_the_error_is_obeyed(void**) {
+    watched it;
+    it.volume().disk.on_io_error = options::on_io_error::call_local_io_error;
+    it.volume().state.disk = state::disk::diskless;
+    ++it.volume().disk_errors;
+    assert_int_equal(it.count(action::attach_disk, 600), 0);
+}
+
 void a_disk_that_keeps_failing_is_given_up(void**) {
     watched it;
     for (const long attempts : {5, 0}) {
@@ -222,6 +239,8 @@ int main() {
         cmocka_unit_test(the_last_good_disk_is_never_detached),
         cmocka_unit_test(a_written_disk_timeout_of_0_waits_for_ever),
         cmocka_unit_test(a_disk_that_a_person_detached_stays_detached),
+        cmocka_unit_test(a_detach_ends_the_attempts_to_attach_a_failed_disk),
+        cmocka_unit_test(a_policy_that_changed_just_before_the_error_is_obeyed),
         cmocka_unit_test(a_disk_that_keeps_failing_is_given_up),
         cmocka_unit_test(a_failed_disk_is_attached_once_the_resource_is_managed),
         cmocka_unit_test(one_stall_is_not_slow_but_many_are),
