@@ -1,5 +1,5 @@
 # With LOCKSTEP_PCH the compiler parses the common headers once, and not for each source. A missing include
-# then goes unnoticed, but clang-tidy and `./check full packages` read the sources without them.
+# then goes unnoticed, but clang-tidy and `./check packages` read the sources without them.
 
 # <filesystem> and JSON are left out: they bring std::quoted, which would compete with ours.
 set(LOCKSTEP_COMMON_HEADERS <algorithm> <array> <charconv> <chrono> <deque> <fstream> <functional> <map> <memory>

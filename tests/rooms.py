@@ -3,7 +3,7 @@
     rooms.py BUILD
 
 Every header compiles alone: most are the first include of a source that is compiled alone
-(`./check full packages`), the others are compiled here. And a room sees no other room than the table in
+(`./check packages`), the others are compiled here. And a room sees no other room than the table in
 doc/architecture.md allows it.
 """
 
