@@ -8,7 +8,6 @@ is lost, and nobody is promoted whose disk lacks something.
 import os
 import subprocess
 import sys
-import time
 
 from harness.account import Account, Writer, contents
 from harness.checks import SLOWNESS, expect, until
@@ -151,23 +150,6 @@ def the_secondarys_disk_fails(it):
         expect_well(it, it.beta)
 
 
-def a_failed_disk_that_a_person_detaches_stays_detached(it):
-    """Otherwise lockstepd attaches it after 2 seconds, and again after 4 more."""
-    it.use("detach")
-    it.fail(it.beta, "write")
-    it.touch(it.alpha, 700)
-    it.until_disks(it.alpha, "UpToDate/Diskless")
-    it.beta.run("drbdadm", "detach", "r0")
-    it.until_record(it.gamma, primary=1, in_sync=[1])
-    expect_told(it, it.beta, "detach")
-    it.heal()
-    watched_until = time.monotonic() + 10 * SLOWNESS
-    while time.monotonic() < watched_until:
-        expect(it.disks(it.beta).startswith("Diskless"), "lockstepd has attached the disk")
-        time.sleep(0.5)
-    it.repair(it.beta)
-
-
 def metadata_that_fails_always_detaches(it):
     it.use("pass_on")
     it.fail(it.alpha, "write", "sdc1")
@@ -288,7 +270,6 @@ def a_node_that_fences_itself_is_replaced(it):
 SCENARIOS = [
     the_primarys_disk_fails,
     the_secondarys_disk_fails,
-    a_failed_disk_that_a_person_detaches_stays_detached,
     metadata_that_fails_always_detaches,
     a_disk_that_hangs_is_given_up,
     a_write_waits_until_the_record_is_without_the_disk,

@@ -7,6 +7,7 @@ import functools
 import json
 import signal
 import sys
+import time
 
 from harness.browser import WIDTH, Browser, start_exporter
 from harness.checks import ended, expect, same, until
@@ -256,6 +257,23 @@ def the_faults_of_an_idle_disk_are_named(it, _):
     with faults.disk_hung("sdb1")(it.beta):
         says(it.alpha, "disk fault on beta: the disk /dev/sdb1 does not answer")
     it.alpha.run("lockstep", "release", "r0")
+    it.until_redundant()
+
+
+@scenario("pair", "three", faulty=("beta", "sdb1"))
+def a_failed_disk_that_a_person_detaches_stays_detached(it, _):
+    def is_diskless():
+        return it.beta.run("drbdadm", "dstate", "r0").startswith("Diskless")
+    with faults.disk_errors("sdb1", "read", "write")(it.beta):
+        until(is_diskless, "the disk has failed")
+        it.beta.run("drbdadm", "detach", "r0")
+        says(it.alpha, "the disk of volume 0 is detached")
+    # Without the detach, lockstepd attaches the disk after 2 seconds, and again after 4 more.
+    watched_until = time.monotonic() + 10
+    while time.monotonic() < watched_until:
+        expect(is_diskless(), "lockstepd has attached the disk")
+        time.sleep(0.5)
+    it.beta.run("drbdadm", "attach", "r0")
     it.until_redundant()
 
 
