@@ -23,12 +23,10 @@ target_link_libraries(arbiter_group PUBLIC daemon_arbiter)
 lockstep_test(arbiter_standstill_test SOURCES standstill_test.cpp LIBRARIES arbiter_group)
 lockstep_test(arbiter_quorum_device_test SOURCES quorum_device_test.cpp LIBRARIES arbiter_group)
 lockstep_test(arbiter_ledger_test LONG SOURCES ledger_test.cpp LIBRARIES arbiter_group)
-
-# The same program as it ships, with many more histories.
-lockstep_test(arbiter_histories SOURCES ledger_test.cpp LIBRARIES arbiter_group LABELS simulation)
-set_property(TEST arbiter_histories APPEND PROPERTY ENVIRONMENT LOCKSTEP_SEEDS=1-6000)
 lockstep_test(arbiter_world_test LONG SOURCES world_test.cpp world.cpp world_engines.cpp LIBRARIES arbiter_group)
-lockstep_test(arbiter_world_histories SOURCES world_test.cpp world.cpp world_engines.cpp LIBRARIES arbiter_group
-              LABELS simulation)
-set_property(TEST arbiter_world_histories APPEND PROPERTY ENVIRONMENT LOCKSTEP_SEEDS=1-6000)
-lockstep_label(slow arbiter_histories arbiter_world_histories)
+
+# The same programs, with many more histories.
+add_test(NAME arbiter_histories COMMAND arbiter_ledger_test)
+add_test(NAME arbiter_world_histories COMMAND arbiter_world_test)
+set_tests_properties(arbiter_histories arbiter_world_histories PROPERTIES LABELS "simulation;slow" TIMEOUT 120
+                     ENVIRONMENT "CMOCKA_MESSAGE_OUTPUT=TAP;LOCKSTEP_SEEDS=1-6000")
