@@ -39,6 +39,14 @@ foreach(directory model simulation peers cluster demo released machine interop b
   endif()
 endforeach()
 
+# Only the preset `release` runs these programs for long.
+foreach(directory cluster bench)
+  lockstep_targets_below(${CMAKE_CURRENT_SOURCE_DIR}/${directory} EXECUTABLE helpers)
+  foreach(target IN LISTS helpers)
+    lockstep_optimisation(${target})
+  endforeach()
+endforeach()
+
 # What `./check full` builds with sanitizers.
 get_property(unit_tests GLOBAL PROPERTY LOCKSTEP_UNIT_TESTS)
 add_custom_target(unit_tests DEPENDS ${unit_tests})
