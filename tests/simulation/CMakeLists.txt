@@ -217,4 +217,7 @@ foreach(name IN LISTS all_tests)
   if(NOT TARGET ${name})
     lockstep_label(seeds ${name})
   endif()
+  # Each world takes the memory that the last one has freed. Without this, a fifth of the time goes into page faults.
+  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
+               GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.mmap_threshold=33554432)
 endforeach()

@@ -89,6 +89,12 @@ prepare_sanitizers() {
     test_packages="libclang-rt-$(clang -dumpversion | cut -d. -f1)-dev" prepare_packages test
 }
 
+# with_large_heap COMMAND...: for compilers. Their heap grows in large steps and in huge pages, which spares them a tenth
+# of their time in a virtual machine. Not for the programs under test: they run with the allocator's usual settings.
+with_large_heap() {
+    GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=$((64 << 20)):glibc.malloc.mmap_threshold=$((32 << 20)) "$@"
+}
+
 # prepare_build PRESET [TARGET...]: with $build_options, which are CMake's
 prepare_build() {
     local preset=$1
@@ -98,7 +104,7 @@ prepare_build() {
     cmake --preset "$preset" ${build_options:+"$build_options"} >"build/$preset.log" 2>&1 ||
         { cat "build/$preset.log"; rm -f "build/$preset.log"; return 1; }
     rm -f "build/$preset.log"
-    cmake --build "build/$preset" --target "${@:-all}" 2>&1 | progress "$preset"
+    with_large_heap cmake --build "build/$preset" --target "${@:-all}" 2>&1 | progress "$preset"
     return "${PIPESTATUS[0]}"
 }
 
