@@ -16,6 +16,7 @@ endforeach()
 lockstep_scenarios(fault_matrix 300 matrix_scenarios.py
                    pair/primary/engine/hangs tiebreaker/primary/client-network/dies pair/voter/system-disk/dies)
 lockstep_label(failover fault_matrix)
+set_tests_properties(fault_matrix PROPERTIES COST 100) # the longest with that label begins first
 lockstep_scenarios(pacemaker_matrix 600 matrix_scenarios.py --jobs 2
                    pacemaker_pair/primary/engine/hangs pacemaker_alone/primary/engine/hangs
                    pacemaker_pair/secondary/pacemaker/ban pacemaker_two_nodes/primary/node/dies)
