@@ -216,8 +216,9 @@ get_property(all_tests DIRECTORY PROPERTY TESTS)
 foreach(name IN LISTS all_tests)
   if(NOT TARGET ${name})
     lockstep_label(seeds ${name})
+  else()
+    # These programs free and allocate the same memory many times. `simulate` sets up its heap for that itself.
+    set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
+                 GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.mmap_threshold=33554432)
   endif()
-  # Each world takes the memory that the last one has freed. Without this, a fifth of the time goes into page faults.
-  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
-               GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864:glibc.malloc.mmap_threshold=33554432)
 endforeach()
