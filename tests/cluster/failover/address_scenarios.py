@@ -16,6 +16,14 @@ def filters(node):
     return node.run("tc", "filter", "show", "dev", "eth0", "egress")
 
 
+def put_ingress_qdisc(node, interface):
+    """lockstep-address may restore its own qdisc between the two commands, and then the kernel refuses the second."""
+    def is_replaced():
+        node.try_run("tc", "qdisc", "del", "dev", interface, "clsact")
+        return node.try_run("tc", "qdisc", "add", "dev", interface, "ingress").returncode == 0
+    until(is_replaced, f"{interface} of {node.name} has an ingress qdisc")
+
+
 def hang_of_the_primary(cluster, client):
     """Returns whether the address was silent while the old Primary still had it."""
     old = client.until_served()
@@ -45,8 +53,8 @@ def a_move_leaves_no_filter_behind(cluster, client):
 
 def a_node_without_the_means_says_so_and_is_waited_for(cluster, client):
     primary = client.until_served()
-    primary.shell("tc qdisc del dev eth0 clsact; tc qdisc add dev eth0 ingress; tc qdisc del dev witness clsact; "
-                  "tc qdisc add dev witness ingress")
+    put_ingress_qdisc(primary, "eth0")
+    put_ingress_qdisc(primary, "witness")
     for node in cluster.nodes:
         until(lambda: f"warning on {primary.name}: a failover from this node waits 4.2 s" in node.status_on_terminal(),
               f"{node.name} warns")
