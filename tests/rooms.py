@@ -87,8 +87,11 @@ def headers_not_alone(files, compiler):
     others = [each for each in headers if each not in proven]
 
     def compile_alone(path):
-        text = f'#include "{os.path.basename(path) if path.startswith("tests/") else path}"\n'
-        good, said, _ = compiler.run(os.path.dirname(path), text, "-c", header=os.path.basename(path))
+        directory, header = os.path.split(path)
+        included = header if path.startswith("tests/") else path
+        if directory == "cmake":  # it has no sources, and its headers are precompiled for rooms
+            directory, included = "kernel/base", os.path.abspath(path)
+        good, said, _ = compiler.run(directory, f'#include "{included}"\n', "-c", header=header)
         return [] if good else [f"{path} does not compile alone:\n{said}"]
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
         wrong = [line for lines in pool.map(compile_alone, others) for line in lines]
