@@ -36,14 +36,6 @@ def until_with(seconds, interval):
     return lambda condition, what, seconds=seconds: until(condition, what, seconds, interval)
 
 
-def until_no_process(node, *pattern):
-    """`pattern` is for pgrep. It lists a process that was killed or told to end until the parent has reaped it."""
-    def left():
-        return node.try_run("pgrep", "--list-full", *pattern)
-
-    until(lambda: left().returncode == 1, lambda: f"these processes end on {node.name}:\n{left().stdout}")
-
-
 def expect(condition, text):
     if not condition:
         raise Failed(text)

@@ -10,7 +10,7 @@ import json
 import re
 import sys
 
-from harness.checks import expect, until, until_no_process
+from harness.checks import expect, until
 from harness.corosync import CorosyncCluster
 from harness.nodes import Cluster
 from harness.pages import blocks
@@ -163,8 +163,7 @@ def a_node_is_replaced(reader):
 def a_resource_is_removed(reader):
     reader.types(REMOVE_A_RESOURCE)
     for node in reader.both:
-        expect(not is_serving(node), f"r0 runs on {node.name}")
-        until_no_process(node, "-x", "lockstep-engine")
+        expect(not is_serving(node) and node.try_run("pidof", "lockstep-engine").returncode, f"r0 runs on {node.name}")
 
 
 def the_link_gets_a_secret(reader):

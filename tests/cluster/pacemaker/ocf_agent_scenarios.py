@@ -9,7 +9,7 @@ import re
 import sys
 import time
 
-from harness.checks import SLOWNESS, expect, until, until_no_process
+from harness.checks import SLOWNESS, expect, until
 from harness.nodes import Cluster
 from harness.pair import Pair
 from harness.runner import main, run_scenarios
@@ -303,7 +303,8 @@ def a_notification_does_not_interrupt_pacemaker_for_a_shade(pair):
 def pacemakers_attributes_may_hang(pair):
     put_attribute_updater(pair.alpha, "sleep 1000")
     answers(pair.alpha, "monitor", 0, limit=6000)
-    until_no_process(pair.alpha, "-x", "sleep")
+    # The agent has ended, so nothing else kills it. pgrep lists it until the node's first process has reaped it.
+    until(lambda: pair.alpha.try_run("pgrep", "-x", "sleep").returncode == 1, "the end of the program that hung")
     pair.alpha.run("rm", "/usr/local/sbin/attrd_updater")
 
 

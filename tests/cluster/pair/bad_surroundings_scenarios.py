@@ -7,7 +7,7 @@ file systems for logs and state, a disk that vanishes. Each gets a clear word, a
 import re
 import signal
 
-from harness.checks import SLOWNESS, ended, expect, until, until_no_process
+from harness.checks import SLOWNESS, ended, expect, until
 from harness.commands import run
 from harness.pair import log_of, run_pair
 from harness.runner import main
@@ -62,7 +62,7 @@ def a_full_file_system_for_logs_and_sockets_stops_no_write(pair):
 def a_resource_that_can_not_be_started_says_why_and_leaves_nothing(pair):
     pair.ready()
     pair.alpha.run("drbdadm", "down", "r0")
-    until_no_process(pair.alpha, "lockstep")
+    until(lambda: pair.alpha.try_run("pgrep", "lockstep").returncode == 1, "the engine's end")
     pair.alpha.run("mount", "-o", "remount,ro", "/run")
     try:
         done = pair.alpha.try_run("drbdadm", "up", "r0")
@@ -71,7 +71,7 @@ def a_resource_that_can_not_be_started_says_why_and_leaves_nothing(pair):
                f"it does not say why:\n{done.stdout}")
     finally:
         pair.alpha.run("mount", "-o", "remount,rw", "/run")
-    until_no_process(pair.alpha, "lockstep")
+    ended(pair.alpha.try_run("pgrep", "lockstep"), 1)
     expect(pair.alpha.try_run("test", "-e", "/dev/drbd0").returncode == 1, "a node is left")
     pair.alpha.run("drbdadm", "up", "r0")
     pair.in_sync()
