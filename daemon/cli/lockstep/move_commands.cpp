@@ -21,6 +21,9 @@ using namespace std::chrono_literals;
 
 // A resync begins a moment after the connection, and the record follows a moment after its end.
 constexpr auto resync_seen_within = 3s;
+// The Primary can record a replica as in sync before that replica's node has reported its own
+// state.
+constexpr auto target_reports_within = 3s;
 constexpr auto preview_interval = 250ms;
 
 struct preview {
@@ -32,6 +35,9 @@ struct preview {
     std::vector<std::string> resyncing;      // the same with a resync: "r0 (12 %)"
     std::vector<std::string> real_changes{}; // in the present tense, if the daemon gives the values
     std::string for_programs{};
+
+    bool has_second_copies() const { return stalled.empty() && resyncing.empty(); }
+    bool lacks_target() const { return has_second_copies() && !refusal.empty(); }
 };
 
 result<preview> ask_for_preview(request move, std::chrono::seconds limit) {
@@ -124,12 +130,27 @@ std::string lines_of(const preview& seen, bool is_real) {
                                                    : "No resource would move.\n";
 }
 
+// If no target reports in time, the move itself is refused and says why.
+void await_target(const request& move, std::chrono::seconds limit) {
+    const auto patience = std::min<std::chrono::seconds>(limit, target_reports_within);
+    fmt::print(stderr, "lockstep: waiting up to {} s for a node that can take {}\n",
+               patience.count(), move.resource);
+    const auto end = std::chrono::steady_clock::now() + patience;
+    while (std::chrono::steady_clock::now() < end) {
+        std::this_thread::sleep_for(preview_interval);
+        if (const auto seen = ask_for_preview(move, limit); !seen || !seen->lacks_target()) {
+            return;
+        }
+    }
+}
+
 } // namespace
 
 result<> print_preview(const request& move, std::chrono::seconds limit, preview_form form) {
     auto asked = ask_for_preview(move, limit);
     for (const auto end = std::chrono::steady_clock::now() + resync_seen_within;
-         asked && !asked->stalled.empty() && std::chrono::steady_clock::now() < end;) {
+         asked && (!asked->stalled.empty() || asked->lacks_target()) &&
+         std::chrono::steady_clock::now() < end;) {
         std::this_thread::sleep_for(preview_interval);
         asked = ask_for_preview(move, limit);
     }
@@ -169,11 +190,15 @@ result<std::string> stopped_by(const request& move) {
 result<> await_second_copies(const request& move, std::optional<std::chrono::seconds> limit) {
     using clock = std::chrono::steady_clock;
     const auto began = clock::now();
+    const auto answer_limit = std::min(limit.value_or(30s), 30s);
     auto resync_seen_at = is_leave(move) ? began - resync_seen_within : began;
     std::string told;
     for (;; std::this_thread::sleep_for(preview_interval)) {
-        const auto seen = ask_for_preview(move, std::min(limit.value_or(30s), 30s));
-        if (!seen || (seen->stalled.empty() && seen->resyncing.empty())) {
+        const auto seen = ask_for_preview(move, answer_limit);
+        if (seen && seen->lacks_target()) {
+            await_target(move, answer_limit);
+        }
+        if (!seen || seen->has_second_copies()) {
             return {};
         }
         if (!seen->resyncing.empty() && (seen->stalled.empty() || is_leave(move))) {

@@ -21,6 +21,7 @@ result<> print_preview(const request& move, std::chrono::seconds limit, preview_
 result<std::string> stopped_by(const request& move);
 
 // Waits while a resync creates a second copy, with progress on standard error, at most for `limit`.
+// An evict that no node could take then waits a few seconds for the report of one.
 // An error: the move must not begin. A leave is never refused, because a shutdown has to end.
 result<> await_second_copies(const request& move, std::optional<std::chrono::seconds> limit);
 

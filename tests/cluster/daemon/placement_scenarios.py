@@ -187,6 +187,24 @@ def what_can_lose_acknowledged_writes_is_promoted_by_a_person_only(it):
     it.runs_on(it.alpha)
 
 
+def a_move_waits_for_the_report_of_its_target(it):
+    """The record has beta in sync before beta's daemon has learnt that its engine is back."""
+    it.beta.run("drbdadm", "down", "r0")
+    it.until_record(it.gamma, primary=1, in_sync=[1])
+    events = it.beta.run("pgrep", "-f", "drbdsetup events2 all").strip()
+    it.beta.run("kill", "-STOP", events)
+    it.beta.run("drbdadm", "up", "r0")
+    it.until_record(it.gamma, primary=1, in_sync=[1, 2])
+    refused(it.gamma, "lockstep", "--wait", "1", "evict", "r0", "--to", "beta", saying="beta: not eligible")
+    move = Lines(it.gamma.command("lockstep", "evict", "r0", "--to", "beta"))
+    move.wait("lockstep: waiting up to 3 s for a node that can take r0")
+    it.beta.run("kill", "-CONT", events)
+    move.close()
+    it.runs_on(it.beta)
+    it.gamma.run("lockstep", "evict", "r0")
+    it.runs_on(it.alpha)
+
+
 def what_is_lost_for_good_is_made_anew(it):
     refused = it.gamma.try_run("lockstep", "remove", "r0")
     expect(refused.returncode == 1 and "is primary on alpha" in refused.stdout, refused.stdout)
@@ -238,6 +256,7 @@ def run(stage):
             services_go_on_when_a_daemon_is_restarted,
             a_survivor_starts_them,
             it_is_moved_by_hand,
+            a_move_waits_for_the_report_of_its_target,
             a_demotion_by_hand_puts_it_on_hold,
             it_leaves_a_node_where_it_fails,
             a_node_leaves_in_good_order, who_has_left_and_stays_is_connected_again,
