@@ -5,5 +5,5 @@ lockstep_room(agent/divergence
   PRIVATE fmt::fmt)
 
 add_executable(lockstep-divergence main.cpp)
-target_link_libraries(lockstep-divergence PRIVATE agent_divergence fmt::fmt)
+target_link_libraries(lockstep-divergence PRIVATE agent_divergence CLI11::CLI11 fmt::fmt)
 install(TARGETS lockstep-divergence RUNTIME DESTINATION lib/lockstep)

@@ -14,13 +14,13 @@ configure_file(page/page_files.hpp.in page_files.hpp @ONLY)
 
 add_executable(lockstep-exporter exporter.cpp)
 target_include_directories(lockstep-exporter PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-target_link_libraries(lockstep-exporter PRIVATE kernel_tls agent_monitoring agent_drbdsetup fmt::fmt
+target_link_libraries(lockstep-exporter PRIVATE kernel_tls agent_monitoring agent_drbdsetup CLI11::CLI11 fmt::fmt
                                                 PkgConfig::MICROHTTPD)
 target_compile_definitions(lockstep-exporter PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")
 install(TARGETS lockstep-exporter RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR})
 
 # Not among Nagios' own: a package of Debian's has one of that name there.
 add_executable(check_drbd check_drbd.cpp)
-target_link_libraries(check_drbd PRIVATE agent_monitoring agent_drbdsetup fmt::fmt)
+target_link_libraries(check_drbd PRIVATE agent_monitoring agent_drbdsetup CLI11::CLI11 fmt::fmt)
 install(TARGETS check_drbd RUNTIME DESTINATION lib/drbd)
 target_compile_definitions(check_drbd PRIVATE LOCKSTEP_VERSION="${PROJECT_VERSION}")

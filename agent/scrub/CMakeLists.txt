@@ -4,5 +4,5 @@ lockstep_room(agent/scrub
   PRIVATE fmt::fmt)
 
 add_executable(lockstep-scrub main.cpp)
-target_link_libraries(lockstep-scrub PRIVATE agent_scrub fmt::fmt)
+target_link_libraries(lockstep-scrub PRIVATE agent_scrub CLI11::CLI11 fmt::fmt)
 install(TARGETS lockstep-scrub RUNTIME DESTINATION lib/lockstep)

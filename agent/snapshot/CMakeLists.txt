@@ -6,5 +6,5 @@ lockstep_room(agent/snapshot
   PRIVATE fmt::fmt PkgConfig::FUSE3)
 
 add_executable(lockstep-snapshot main.cpp)
-target_link_libraries(lockstep-snapshot PRIVATE agent_snapshot fmt::fmt)
+target_link_libraries(lockstep-snapshot PRIVATE agent_snapshot CLI11::CLI11 fmt::fmt)
 install(TARGETS lockstep-snapshot RUNTIME DESTINATION lib/lockstep)

@@ -1,5 +1,3 @@
-find_package(CLI11 REQUIRED)
-
 lockstep_room(daemon/handlers
   SOURCES carry_out.cpp handler_table.cpp notice.cpp occasion.cpp plan.cpp reset.cpp rules.cpp
           this_node.cpp

@@ -1,4 +1,3 @@
-find_package(CLI11 REQUIRED)
 pkg_check_modules(LIBSYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 
 lockstep_program(lockstepd

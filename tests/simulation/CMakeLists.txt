@@ -64,7 +64,6 @@ lockstep_test(simulation_io_errors SOURCES disks/io_error_test.cpp DEPENDS kerne
 
 add_subdirectory(cluster)
 
-find_package(CLI11 REQUIRED)
 add_executable(simulate random/simulate.cpp random/distant_history.cpp random/maintenance_history.cpp random/metadata_dump.cpp)
 target_link_libraries(simulate PRIVATE simulation_cluster agent_drbdmeta CLI11::CLI11 fmt::fmt)
 # Each has found a fault of its own. Histories that nobody has drawn yet: long_run.py.

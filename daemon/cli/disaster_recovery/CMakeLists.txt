@@ -5,5 +5,5 @@ lockstep_room(daemon/cli/disaster_recovery
   PRIVATE fmt::fmt)
 
 add_executable(lockstep-takeover main.cpp)
-target_link_libraries(lockstep-takeover PRIVATE daemon_cli_disaster_recovery fmt::fmt)
+target_link_libraries(lockstep-takeover PRIVATE daemon_cli_disaster_recovery CLI11::CLI11 fmt::fmt)
 install(TARGETS lockstep-takeover RUNTIME DESTINATION lib/lockstep)

@@ -1,5 +1,3 @@
-find_package(CLI11 REQUIRED)
-
 lockstep_program(lockstep
   SOURCES command_help.cpp drain_command.cpp handler_commands.cpp main.cpp move_commands.cpp status_view.cpp
           working_directory.cpp

@@ -1,5 +1,3 @@
-find_package(CLI11 REQUIRED)
-
 lockstep_program(lockstep-setup
   SOURCES add_command.cpp add_plan.cpp add_server.cpp apply_command.cpp apply_engines.cpp apply_here.cpp
           apply_steps.cpp changing_commands.cpp disk_trial.cpp findings.cpp installed_version.cpp lvm_filter.cpp main.cpp

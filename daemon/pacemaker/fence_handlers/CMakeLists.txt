@@ -1,5 +1,3 @@
-find_package(CLI11 REQUIRED)
-
 lockstep_room(daemon/pacemaker/fence_handlers
   SOURCES awaited_fencing.cpp constraint_fencing.cpp disks.cpp judgement.cpp participants.cpp remote_outdate.cpp
           shooting.cpp this_cluster.cpp wishes.cpp

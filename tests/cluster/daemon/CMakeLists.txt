@@ -10,7 +10,6 @@ endforeach()
 
 # A daemon of a later version: it writes another format where all members of the group know that.
 add_executable(lockstepd-later $<TARGET_OBJECTS:lockstepd> $<TARGET_OBJECTS:arbiter_later>)
-find_package(CLI11 REQUIRED)
 pkg_check_modules(LIBSYSTEMD REQUIRED IMPORTED_TARGET libsystemd)
 get_target_property(libraries lockstepd LINK_LIBRARIES)
 target_link_libraries(lockstepd-later PRIVATE ${libraries})
