@@ -5,6 +5,18 @@
 set(LOCKSTEP_COMMON_HEADERS <algorithm> <array> <charconv> <chrono> <deque> <fstream> <functional> <map> <memory>
     <optional> <set> <span> <sstream> <string> <variant> <vector> <fmt/format.h> <fmt/ranges.h> <tl/expected.hpp>)
 set(LOCKSTEP_JSON_HEADER ${CMAKE_CURRENT_LIST_DIR}/precompiled_json.hpp)
+set(LOCKSTEP_TEMPLATES_HEADER ${CMAKE_CURRENT_LIST_DIR}/precompiled_templates.hpp)
+set(LOCKSTEP_CLI_HEADER ${CMAKE_CURRENT_LIST_DIR}/precompiled_cli.hpp)
+
+# Without optimisation, half of the functions in an object would be copies of the same inline functions and templates.
+# Clang compiles those of the precompiled header once, into this library, and the sources only call them.
+function(lockstep_compile_inline_functions library)
+  target_compile_options(${library} PRIVATE "SHELL:-Xclang -fmodules-codegen")
+  set_source_files_properties(${CMAKE_BINARY_DIR}/${library}.cpp PROPERTIES COMPILE_OPTIONS
+                              "-Xclang;-building-pch-with-obj;-ffunction-sections;-w")
+  # The functions that a program does not call may refer to libraries that it does not have.
+  target_link_options(${library} INTERFACE LINKER:--gc-sections)
+endfunction()
 
 # A precompiled header fits only sources with the same options, so each kind of target has its own.
 # A larger one slows each of its sources a little, so costly headers are only in those of the targets that use them.
@@ -23,12 +35,15 @@ function(lockstep_precompiled_headers_for target out)
     string(APPEND name _unoptimised)
     list(APPEND own_options -O0)
   endif()
-  # GCC instantiates no functions in a precompiled header, and that is most of what these two kinds save.
+  # GCC instantiates no functions in a precompiled header, and that is most of what these three kinds save.
   string(COMPARE EQUAL ${CMAKE_CXX_COMPILER_ID} Clang is_clang)
   if(is_clang AND "${target};${libraries};" MATCHES "(daemon_resource|daemon_core|simulation_core_host);")
     string(APPEND name _daemon)
     set(own_headers <daemon/resource/local_resources.hpp> <daemon/resource/outbox.hpp> ${LOCKSTEP_JSON_HEADER})
     set(own_directories $<TARGET_PROPERTY:daemon_resource,INTERFACE_INCLUDE_DIRECTORIES>)
+  elseif(is_clang AND "-O0" IN_LIST options AND "CLI11::CLI11" IN_LIST libraries)
+    string(APPEND name _cli)
+    set(own_headers ${LOCKSTEP_JSON_HEADER} ${LOCKSTEP_CLI_HEADER})
   elseif(is_clang AND "-O0" IN_LIST options AND "nlohmann_json::nlohmann_json" IN_LIST libraries)
     string(APPEND name _json)
     set(own_headers ${LOCKSTEP_JSON_HEADER})
@@ -38,8 +53,15 @@ function(lockstep_precompiled_headers_for target out)
     set(own_directories $<TARGET_PROPERTY:simulation_world,INTERFACE_INCLUDE_DIRECTORIES>)
   endif()
   if(NOT TARGET ${name})
-    file(CONFIGURE OUTPUT empty.cpp CONTENT "")
-    add_library(${name} OBJECT ${CMAKE_BINARY_DIR}/empty.cpp)
+    file(CONFIGURE OUTPUT ${name}.cpp CONTENT "")
+    add_library(${name} STATIC ${CMAKE_BINARY_DIR}/${name}.cpp)
+    if(is_clang)
+      list(PREPEND own_headers ${LOCKSTEP_TEMPLATES_HEADER})
+      list(APPEND own_directories $<TARGET_PROPERTY:kernel_base,INTERFACE_INCLUDE_DIRECTORIES>)
+    endif()
+    if(is_clang AND "-O0" IN_LIST options)
+      lockstep_compile_inline_functions(${name})
+    endif()
     set_target_properties(${name} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
     target_compile_options(${name} PRIVATE ${own_options} -pthread)
     target_include_directories(${name} PRIVATE ${own_directories})
@@ -60,6 +82,9 @@ function(lockstep_use_precompiled_headers)
     endif()
     lockstep_precompiled_headers_for(${target} headers)
     target_precompile_headers(${target} REUSE_FROM ${headers})
+    # lockstep_compile_inline_functions() leaves a part of the target's code in that library.
+    set_property(TARGET ${target} APPEND PROPERTY LINK_LIBRARIES ${headers})
+    set_property(TARGET ${target} APPEND PROPERTY INTERFACE_LINK_LIBRARIES ${headers})
     # Programs get the options of libraries, so that both can use one precompiled header.
     set_target_properties(${target} PROPERTIES POSITION_INDEPENDENT_CODE OFF)
     target_compile_options(${target} PRIVATE -fPIC -pthread)
