@@ -27,7 +27,7 @@ bool same_option(const option_list& wanted, const option_list& running, const op
 }
 
 // Of those that can change while the object lives.
-bool same_options(options::section where, const option_list& wanted, const option_list& running) {
+bool same_section(options::section where, const option_list& wanted, const option_list& running) {
     const auto all = options::rows(where);
     return std::all_of(all.begin(), all.end(), [&](const option_row& row) {
         return !row.at_run_time || same_option(wanted, running, row);
@@ -84,9 +84,8 @@ volume_difference compare_volume(const config::volume& wanted, const config::vol
         out.resize = !same_disk_option(wanted, running, "size");
         out.disk_options =
             wanted.is_in_mesh
-                ? !drbdadm::same_options(options::object::disk, wanted.disk_options,
-                                         running.disk_options)
-                : !same_options(options::section::disk, wanted.disk_options, running.disk_options);
+                ? !same_options(options::object::disk, wanted.disk_options, running.disk_options)
+                : !same_section(options::section::disk, wanted.disk_options, running.disk_options);
         out.disk_options |= shows_written &&
                             !same_written(wanted.is_in_mesh ? options::rows(options::object::disk)
                                                             : options::rows(options::section::disk),
@@ -217,7 +216,7 @@ resource_difference compare(const config::resource& wanted, const config::resour
                                              running->resource_options);
         return out;
     }
-    out.resource_options = !same_options(options::section::resource, wanted.resource_options,
+    out.resource_options = !same_section(options::section::resource, wanted.resource_options,
                                          running->resource_options);
     if (config::has_auto_promote(wanted.resource_options) ||
         config::has_auto_promote(running->resource_options)) {
@@ -230,7 +229,7 @@ resource_difference compare(const config::resource& wanted, const config::resour
     out.disconnect = out.connect && running->me != nullptr && running->peer != nullptr;
     out.net_options =
         !out.connect && running->peer != nullptr &&
-        (!same_options(options::section::net, wanted.net_options, running->net_options) ||
+        (!same_section(options::section::net, wanted.net_options, running->net_options) ||
          !same_tls(wanted, *running) || !same_distant_options(wanted, *running));
     return out;
 }

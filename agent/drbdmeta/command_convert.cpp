@@ -177,7 +177,7 @@ private:
 };
 
 // As v08 has them: those of the node in the same places, and those of its peer.
-std::uint32_t flags_of_v08(const format::superblock_v09& old, const partner& chosen) {
+std::uint32_t converted_flags(const format::superblock_v09& old, const partner& chosen) {
     std::uint32_t flags = old.flags & (flag::consistent | flag::primary_ind | flag::was_up_to_date |
                                        flag::crashed_primary | flag::al_clean | flag::al_disabled);
     const auto take = [&](std::uint32_t theirs, std::uint32_t ours) {
@@ -236,7 +236,7 @@ result<> to_v08(metadata& target) {
         take_common(target.block, old);
         target.block.peer_max_bio_size = target.call().peer_max_bio_size;
         target.block.uuids = {old.uuids.current, chosen->lost_in, {old.past[0], old.past[1]}};
-        target.block.flags = flags_of_v08(old, *chosen);
+        target.block.flags = converted_flags(old, *chosen);
         target.block.magic =
             old.has(flag::al_clean) ? format::magic_v08 : format::magic_v84_unclean;
         return target.write_superblock();

@@ -9,7 +9,7 @@ namespace lockstep::wire {
 
 namespace {
 
-void put_each(byte_writer& to, const auto&... fields) {
+void put_fields(byte_writer& to, const auto&... fields) {
     (put_field(to, fields), ...);
 }
 
@@ -41,7 +41,7 @@ std::size_t encoded_bytes(const security_notice&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const security_notice& value, const protocol&) {
-    put_each(to, value.uses_tls, value.salt, value.fingerprint);
+    put_fields(to, value.uses_tls, value.salt, value.fingerprint);
 }
 
 template <>
@@ -56,8 +56,8 @@ std::size_t encoded_bytes(const checkpoint&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const checkpoint& value, const protocol&) {
-    put_each(to, value.own, value.seen, value.wants_next, value.changed_blocks,
-             value.changed_since);
+    put_fields(to, value.own, value.seen, value.wants_next, value.changed_blocks,
+               value.changed_since);
 }
 
 template <>
@@ -73,7 +73,7 @@ std::size_t encoded_bytes(const scrub_request&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const scrub_request& value, const protocol&) {
-    put_each(to, value.id, value.sector, value.bytes, value.op, value.node_id, value.differing);
+    put_fields(to, value.id, value.sector, value.bytes, value.op, value.node_id, value.differing);
 }
 
 template <>
@@ -90,7 +90,7 @@ std::size_t encoded_bytes(const scrub_reply&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const scrub_reply& value, const protocol&) {
-    put_each(to, value.id, value.has_succeeded, value.has_marks, value.hashes);
+    put_fields(to, value.id, value.has_succeeded, value.has_marks, value.hashes);
 }
 
 template <>
@@ -106,8 +106,8 @@ std::size_t encoded_bytes(const use_notice&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const use_notice& value, const protocol&) {
-    put_each(to, value.query, value.answered, value.has_auto_promote, value.is_reading,
-             value.is_promoting);
+    put_fields(to, value.query, value.answered, value.has_auto_promote, value.is_reading,
+               value.is_promoting);
 }
 
 template <>
@@ -123,7 +123,7 @@ std::size_t encoded_bytes(const rs_equal_blocks&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const rs_equal_blocks& value, const protocol&) {
-    put_each(to, value.sector, value.size_bytes, value.mask);
+    put_fields(to, value.sector, value.size_bytes, value.mask);
 }
 
 template <>
@@ -140,7 +140,7 @@ std::size_t encoded_bytes(const remote_log_order&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const remote_log_order& value, const protocol&) {
-    put_each(to, value.id, value.extents, value.number);
+    put_fields(to, value.id, value.extents, value.number);
 }
 
 template <>
@@ -161,7 +161,7 @@ std::size_t encoded_bytes(const remote_log_receipt&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const remote_log_receipt& value, const protocol&) {
-    put_each(to, value.number);
+    put_fields(to, value.number);
 }
 
 template <>
@@ -175,7 +175,7 @@ std::size_t encoded_bytes(const lag_notice&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const lag_notice& value, const protocol&) {
-    put_each(to, value.bytes, value.milliseconds);
+    put_fields(to, value.bytes, value.milliseconds);
 }
 
 template <>
@@ -191,7 +191,7 @@ std::size_t encoded_bytes(const copy_notice&, const protocol& rules) {
 }
 
 void encode(byte_writer& to, const copy_notice& value, const protocol&) {
-    put_each(to, value.state, value.since, value.awaited_discards);
+    put_fields(to, value.state, value.since, value.awaited_discards);
 }
 
 template <>
