@@ -6,15 +6,15 @@ namespace {
 using namespace lockstep;
 using replica::only_peer;
 using simulation::millisecond;
+using simulation::option_pair;
+using simulation::option_story;
 using simulation::packet_tap;
 using simulation::second;
-using simulation::small_pair;
-using simulation::story;
 using state::connection;
 using state::disk;
 
 simulation::node_settings congested_pair(options::on_congestion how) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.net.protocol = options::protocol::a;
     settings.net.on_congestion = how;
     settings.net.congestion_fill_sectors = 256; // 128 KiB
@@ -23,7 +23,7 @@ simulation::node_settings congested_pair(options::on_congestion how) {
 }
 
 void on_congestion_block_waits_for_the_link(void**) {
-    story it(congested_pair(options::on_congestion::block));
+    option_story it(congested_pair(options::on_congestion::block));
     it.up_and_synced();
     it.net.faults.window_bytes = 4096;
     it.nodes[1]->data_disk(0).faults.hung = true;
@@ -38,7 +38,7 @@ void on_congestion_block_waits_for_the_link(void**) {
 }
 
 void pull_ahead_at_congestion_fill_and_a_resync_when_the_peer_has_caught_up(void**) {
-    story it(congested_pair(options::on_congestion::pull_ahead));
+    option_story it(congested_pair(options::on_congestion::pull_ahead));
     packet_tap tap(it);
     it.up_and_synced();
     it.nodes[1]->data_disk(0).faults.hung = true;
@@ -64,7 +64,7 @@ void pull_ahead_at_congestion_fill_and_a_resync_when_the_peer_has_caught_up(void
 void below_congestion_fill_nothing_happens(void**) {
     auto settings = congested_pair(options::on_congestion::pull_ahead);
     settings.net.congestion_fill_sectors = 64 * 128 + 1;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     it.nodes[1]->data_disk(0).faults.hung = true;
     for (std::uint64_t at = 0; at < 64; ++at) {
@@ -77,7 +77,7 @@ void below_congestion_fill_nothing_happens(void**) {
 }
 
 void on_congestion_disconnect_gives_up_the_connection(void**) {
-    story it(congested_pair(options::on_congestion::disconnect));
+    option_story it(congested_pair(options::on_congestion::disconnect));
     it.up_and_synced();
     it.nodes[1]->data_disk(0).faults.hung = true;
     for (std::uint64_t at = 0; at < 64; ++at) {
@@ -99,7 +99,7 @@ void congestion_extents_counts_hot_extents(void**) {
         settings.net.congestion_extents = extents;
         settings.device_sectors = 100 * 8192 + 16384;
         settings.external_metadata = true;
-        story it(settings);
+        option_story it(settings);
         it.up_without_sync();
         it.check(it.primary(0), "promoted");
         it.nodes[1]->data_disk(0).faults.hung = true;
@@ -116,7 +116,7 @@ void congestion_extents_counts_hot_extents(void**) {
 
 // The source hears of Ahead while it is still ending the resync.
 void a_target_that_pulls_ahead_as_its_resync_ends_gives_its_own_generation_to_the_next(void**) {
-    story it(congested_pair(options::on_congestion::pull_ahead));
+    option_story it(congested_pair(options::on_congestion::pull_ahead));
     it.up_and_synced();
     it.check(it.secondary(0), "demoted");
     it.disconnect(0);
@@ -141,7 +141,7 @@ void a_target_that_pulls_ahead_as_its_resync_ends_gives_its_own_generation_to_th
 
 // What it has acknowledged since it pulled ahead the peer lacks.
 void a_primary_that_is_ahead_does_not_go_on_with_the_disk_that_is_behind(void**) {
-    story it(congested_pair(options::on_congestion::pull_ahead));
+    option_story it(congested_pair(options::on_congestion::pull_ahead));
     it.up_and_synced();
     it.nodes[1]->data_disk(0).faults.hung = true;
     for (std::uint64_t at = 0; at < 64; ++at) {
@@ -168,7 +168,7 @@ void a_primary_that_is_ahead_does_not_go_on_with_the_disk_that_is_behind(void**)
 }
 
 void a_primary_that_has_asked_to_detach_does_not_pull_ahead(void**) {
-    story it(congested_pair(options::on_congestion::pull_ahead));
+    option_story it(congested_pair(options::on_congestion::pull_ahead));
     it.up_and_synced();
     it.write_one(0, 0); // the activity log has the extent
     it.net.faults.cut = true;

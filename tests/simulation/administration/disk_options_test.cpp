@@ -7,17 +7,17 @@ namespace {
 using namespace lockstep;
 using replica::only_peer;
 using simulation::millisecond;
+using simulation::option_pair;
+using simulation::option_story;
 using simulation::second;
-using simulation::small_pair;
-using simulation::story;
 using state::connection;
 using state::disk;
 
 void size_limits_the_device(void**) {
     const auto size_with = [](std::uint64_t limit) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.disk.size_sectors = limit;
-        story it(settings);
+        option_story it(settings);
         it.up();
         return it.status(0).size_sectors;
     };
@@ -34,10 +34,10 @@ struct io_error_end {
 };
 
 io_error_end after_write_error(options::on_io_error policy) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.on_io_error = policy;
     settings.external_metadata = true;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     it.nodes[0]->data_disk(0).faults.write_error_permille = 1000;
     it.write_one(0, 0); // the peer has it: no error for the application
@@ -71,9 +71,9 @@ void fencing_decides_whether_the_handler_is_asked_and_writes_wait_for_it(void**)
     using options::fencing;
     for (const fencing policy :
          {fencing::dont_care, fencing::resource_only, fencing::resource_and_stonith}) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.disk.fencing = policy;
-        story it(settings);
+        option_story it(settings);
         it.up_and_synced();
         it.nodes[0]->helper_answers["fence-peer"] = {4, 3 * second, false};
         it.nodes[1]->crash(true);
@@ -98,12 +98,12 @@ struct ordering {
 };
 
 ordering ordering_with(bool flushes, bool drain) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.disk_flushes = flushes;
     settings.disk.disk_drain = drain;
     settings.disk.md_flushes = false; // counts its own
     settings.external_metadata = true;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     const auto before = it.nodes[1]->data_disk(0).counters.flushes;
     it.some_writes(0, 20);
@@ -123,10 +123,10 @@ void disk_flushes_flushes_the_peers_disk_before_each_barrier_ack(void**) {
 }
 
 std::uint64_t durable_metadata_writes(bool md_flushes) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.md_flushes = md_flushes;
     settings.external_metadata = true;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     it.some_writes(0, 5);
     const auto& seen = it.nodes[0]->metadata_disk(0).counters;
@@ -142,7 +142,7 @@ void md_flushes_makes_metadata_durable(void**) {
 // --- activity log ---
 
 simulation::node_settings large_pair() {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.device_sectors = 100 * 8192 + 16384; // 100 extents of 4 MiB
     settings.external_metadata = true;
     return settings;
@@ -151,7 +151,7 @@ simulation::node_settings large_pair() {
 std::uint64_t log_writes_with(std::uint32_t extents) {
     auto settings = large_pair();
     settings.disk.al_extents = extents;
-    story it(settings);
+    option_story it(settings);
     it.up_without_sync();
     it.check(it.primary(0), "promoted");
     const auto before = it.status(0).al_writes;
@@ -176,7 +176,7 @@ void al_updates_off_writes_no_log_and_costs_a_full_sync_after_a_crash(void**) {
         auto settings = large_pair();
         settings.device_sectors = 16384 + 8 * 8192;
         settings.disk.al_updates = updates;
-        story it(settings);
+        option_story it(settings);
         it.up_and_synced();
         const auto before = it.status(0).al_writes;
         for (std::uint64_t extent = 0; extent < 5; ++extent) {
@@ -206,7 +206,7 @@ void the_log_changes_while_the_disk_is_written_to(void**) {
         settings.device_sectors = 16384 + 8 * 8192;
         settings.disk.al_updates = !updates;
         settings.disk.al_extents = 67;
-        story it(settings);
+        option_story it(settings);
         it.up_and_synced();
         for (std::uint64_t extent = 0; extent < 5; ++extent) {
             it.write(0, 0, extent * 8192, 8);
@@ -245,9 +245,9 @@ void the_log_changes_while_the_disk_is_written_to(void**) {
 // --- resync speed ---
 
 double first_sync_seconds(const options::disk_options& options) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk = options;
-    story it(settings);
+    option_story it(settings);
     it.up();
     it.check(it.primary(0, true), "primary --force");
     return it.time_until([&] { return it.is_in_sync(); }, "the first sync ends");
@@ -282,10 +282,10 @@ void c_max_rate_limits_the_controller(void**) {
 }
 
 double sync_seconds_beside_an_application(std::uint32_t min_rate_kib) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.c_min_rate_kib = min_rate_kib;
     settings.disk.c_max_rate_kib = 4096;
-    story it(settings);
+    option_story it(settings);
     it.up();
     it.check(it.primary(0, true), "primary --force");
     const auto begun = it.events.now();
@@ -308,9 +308,9 @@ void c_min_rate_is_what_a_resync_keeps_beside_the_application(void**) {
 // --- disk-timeout ---
 
 void disk_timeout_drops_a_disk_that_hangs(void**) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.disk_timeout_ds = 30;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     it.some_writes(0, 5);
     it.nodes[0]->data_disk(0).faults.hung = true;
@@ -326,7 +326,7 @@ void disk_timeout_drops_a_disk_that_hangs(void**) {
 }
 
 void disk_timeout_0_waits_for_ever(void**) {
-    story it;
+    option_story it;
     it.up_and_synced();
     it.nodes[0]->data_disk(0).faults.hung = true;
     it.write(0, 0, 0, 8);
@@ -338,9 +338,9 @@ void disk_timeout_0_waits_for_ever(void**) {
 }
 
 void disk_timeout_without_a_peer_is_an_error_for_the_application(void**) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.disk_timeout_ds = 10;
-    story it(settings);
+    option_story it(settings);
     it.attach_both();
     it.check(it.primary(0, true), "primary --force");
     it.nodes[0]->data_disk(0).faults.hung = true;
@@ -351,9 +351,9 @@ void disk_timeout_without_a_peer_is_an_error_for_the_application(void**) {
 }
 
 void disk_timeout_of_the_peers_disk_lets_the_primary_go_on(void**) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.disk_timeout_ds = 10;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     it.nodes[1]->data_disk(0).faults.hung = true;
     for (std::uint64_t at = 0; at < 40; at += 8) {
@@ -376,9 +376,9 @@ void disk_timeout_of_the_peers_disk_lets_the_primary_go_on(void**) {
 }
 
 void disk_timeout_of_the_peers_disk_keeps_the_link_if_no_write_was_acknowledged(void**) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.disk_timeout_ds = 10;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     it.nodes[1]->data_disk(0).faults.hung = true;
     it.write(0, 0, 0, 8);
@@ -393,9 +393,9 @@ void disk_timeout_of_the_peers_disk_keeps_the_link_if_no_write_was_acknowledged(
 
 void a_late_answer_after_disk_timeout_harms_nothing(void**) {
     for (std::uint64_t seed = 1; seed <= 20; ++seed) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.disk.disk_timeout_ds = 10;
-        story it(settings, seed);
+        option_story it(settings, seed);
         it.up_and_synced();
         it.some_writes(0, 10, 512);
         auto& hanging = it.nodes[0]->data_disk(0);
@@ -422,9 +422,9 @@ void a_late_answer_after_disk_timeout_harms_nothing(void**) {
 }
 
 void disk_timeout_ends_an_attach_that_hangs(void**) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.disk_timeout_ds = 10;
-    story it(settings);
+    option_story it(settings);
     it.nodes[0]->data_disk(0).faults.hung = true;
     const auto refused =
         it.await([&](replica::on_outcome done) { it.nodes[0]->attach(0, std::move(done)); });
@@ -444,9 +444,9 @@ struct reads {
 };
 
 reads reads_with(options::read_balancing how, unsigned at_a_time = 1) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.read_balancing = how;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     const auto local = it.nodes[0]->data_disk(0).counters.reads;
     const auto remote = it.nodes[1]->data_disk(0).counters.reads;
@@ -492,9 +492,9 @@ void read_balancing_chooses_the_replica(void**) {
 
 std::pair<std::uint64_t, std::uint64_t> thin_sync(std::uint32_t granularity,
                                                   bool is_lockstep = false) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.disk.rs_discard_granularity = granularity;
-    story it(settings);
+    option_story it(settings);
     it.net.dialect.marked = is_lockstep;
     it.up_and_synced(); // all of it is zeroes
     return {it.status(0).at[only_peer].sent_kib, it.nodes[1]->data_disk(0).counters.zeroes};
@@ -518,11 +518,11 @@ void rs_discard_granularity_resyncs_zeroes_as_discards(void**) {
 // What such a disk is asked for, by a client that discards and by a thin resync.
 void discard_zeroes_if_aligned_frees_space_on_disks_that_promise_no_zeroes(void**) {
     for (const bool frees : {true, false}) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.discard_unit = 131072;
         settings.disk.discard_zeroes_if_aligned = frees;
         settings.disk.rs_discard_granularity = 65536;
-        story it(settings);
+        option_story it(settings);
         it.up_and_synced();
         assert_int_equal(it.status(0).at[only_peer].sent_kib < 2 * 1024, frees);
         // In units of what the disk frees at a time, and not of what was asked for; the rest of the
@@ -542,10 +542,10 @@ void discard_zeroes_if_aligned_frees_space_on_disks_that_promise_no_zeroes(void*
 
 void a_resync_by_checksums_writes_the_zeroes_that_a_disk_may_not_keep(void**) {
     for (const bool may_change : {false, true}) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.net.csums_alg = "crc32c";
         settings.zeroes_may_change = may_change;
-        story it(settings);
+        option_story it(settings);
         it.up_and_synced(); // all of it is zeroes
         assert_int_equal(it.status(1).at[only_peer].received_kib > 7000, may_change);
     }

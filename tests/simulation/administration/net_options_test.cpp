@@ -9,10 +9,10 @@ namespace {
 using namespace lockstep;
 using replica::only_peer;
 using simulation::millisecond;
+using simulation::option_pair;
+using simulation::option_story;
 using simulation::packet_tap;
 using simulation::second;
-using simulation::small_pair;
-using simulation::story;
 using state::connection;
 using state::disk;
 
@@ -26,17 +26,17 @@ struct done_with {
 
 done_with protocol_with(options::protocol protocol) {
     const auto done = [&](auto&& disturb) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.net.protocol = protocol;
-        story it(settings);
+        option_story it(settings);
         it.up_and_synced();
         disturb(it);
         it.write(0, 0, 0, 8);
         it.run_for(second);
         return it.quiet();
     };
-    return {done([](story& it) { it.nodes[1]->data_disk(0).faults.hung = true; }),
-            done([](story& it) { it.net.faults.cut = true; })};
+    return {done([](option_story& it) { it.nodes[1]->data_disk(0).faults.hung = true; }),
+            done([](option_story& it) { it.net.faults.cut = true; })};
 }
 
 void protocol_decides_when_a_write_is_done(void**) {
@@ -51,10 +51,10 @@ void protocol_decides_when_a_write_is_done(void**) {
 // --- timeouts ---
 
 double expelled_after(std::uint32_t timeout_ds, std::uint32_t ko_count) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.net.timeout_ds = timeout_ds;
     settings.net.ko_count = ko_count;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     it.nodes[1]->data_disk(0).faults.hung = true;
     it.write(0, 0, 0, 8);
@@ -81,10 +81,10 @@ void ko_count_0_waits_for_ever(void**) {
 }
 
 double noticed_after(std::uint32_t ping_int_s, std::uint32_t ping_timeout_ds) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.net.ping_int_s = ping_int_s;
     settings.net.ping_timeout_ds = ping_timeout_ds;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     it.run_for(65 * second);
     assert_true(it.connection(0) == connection::connected);
@@ -105,9 +105,9 @@ void ping_int_and_ping_timeout_find_a_silent_peer(void**) {
 }
 
 void a_silent_peer_is_found_at_once_when_somebody_asks(void**) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.net.ping_int_s = 120;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     const auto ask = [&it] {
         std::optional<bool> good;
@@ -126,9 +126,9 @@ void a_silent_peer_is_found_at_once_when_somebody_asks(void**) {
 // --- epochs and buffers ---
 
 std::uint64_t barriers_for_a_burst(std::uint32_t max_epoch_size) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.net.max_epoch_size = max_epoch_size;
-    story it(settings);
+    option_story it(settings);
     packet_tap tap(it);
     it.up_and_synced();
     const auto before = tap.packets(0, wire::command::barrier);
@@ -146,11 +146,11 @@ void max_epoch_size_is_the_most_writes_between_two_barriers(void**) {
 }
 
 std::uint32_t most_in_flight(std::uint32_t max_buffers) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.net.max_buffers = max_buffers;
     settings.device_sectors = 65536;
     settings.disk.c_fill_target_sectors = 1 << 20;
-    story it(settings);
+    option_story it(settings);
     it.net.faults.delay_max = 20 * millisecond;
     it.net.dialect.marked = false; // or the zeroes would need no acknowledgement
     it.up();
@@ -183,7 +183,7 @@ void cram_hmac_alg_and_shared_secret_keep_strangers_out(void**) {
         const char* secret;
     };
     const auto meet = [](side a, side b) {
-        story it;
+        option_story it;
         const std::array sides{a, b};
         for (unsigned at = 0; at < 2; ++at) {
             it.nodes[at]->settings().net.cram_hmac_alg = sides[at].algorithm;
@@ -202,7 +202,7 @@ void cram_hmac_alg_and_shared_secret_keep_strangers_out(void**) {
 }
 
 int connect_code(const options::net_options& net) {
-    story it;
+    option_story it;
     it.nodes[0]->settings().net = net;
     it.attach_both();
     const auto ended = it.nodes[0]->connect();
@@ -232,9 +232,9 @@ void unknown_digests_are_refused_with_the_code_of_their_option(void**) {
 
 void allow_two_primaries_lets_both_be_primary(void**) {
     for (const bool allowed : {false, true}) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.net.allow_two_primaries = allowed;
-        story it(settings);
+        option_story it(settings);
         it.up_and_synced();
         const auto ended = it.await([&](replica::on_outcome done) {
             it.nodes[1]->machine().primary(false, std::move(done));
@@ -263,7 +263,7 @@ void policies_need_their_protocol(void**) {
     assert_int_equal(connect_code(net), 155);
     net.protocol = options::protocol::a;
     assert_int_equal(connect_code(net), 0);
-    story it;
+    option_story it;
     it.nodes[0]->settings().disk.fencing = options::fencing::resource_and_stonith;
     it.nodes[0]->settings().net.protocol = options::protocol::a;
     it.attach_both();
@@ -274,7 +274,7 @@ void policies_need_their_protocol(void**) {
 
 // Flips a byte of the first 4 KiB write that A sends.
 struct corruption {
-    explicit corruption(story& of) {
+    explicit corruption(option_story& of) {
         of.net.tamper = [this](unsigned side, replica::channel which, auto& bytes) {
             if (armed && side == 0 && which == replica::channel::data && bytes.size() > 4096) {
                 bytes[bytes.size() - 1000] ^= std::byte{0x10};
@@ -286,9 +286,9 @@ struct corruption {
 };
 
 bool corruption_gets_through(const char* algorithm) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.net.data_integrity_alg = algorithm;
-    story it(settings);
+    option_story it(settings);
     it.up_and_synced();
     corruption flip(it);
     // A whole block in one piece, with nothing behind it.
@@ -322,11 +322,11 @@ void data_integrity_alg_finds_what_was_changed_on_the_way(void**) {
 // --- checksums and verify ---
 
 std::uint64_t kib_sent_by_a_second_sync(const char* algorithm, bool after_crash_only, bool crash) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.net.csums_alg = algorithm;
     settings.net.csums_after_crash_only = after_crash_only;
     settings.external_metadata = true;
-    story it(settings);
+    option_story it(settings);
     it.net.dialect.marked = false; // or the zeroes would not be sent anyway
     it.up_and_synced();
     if (crash) {
@@ -369,9 +369,9 @@ void csums_after_crash_only_copies_in_all_other_resyncs(void**) {
 
 void verify_alg_is_what_online_verify_needs(void**) {
     for (const char* algorithm : {"", "crc32c", "sha1"}) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.net.verify_alg = algorithm;
-        story it(settings);
+        option_story it(settings);
         it.up_and_synced();
         // Changed below: only a digest over the blocks finds it.
         simulation::sector changed{};
@@ -392,9 +392,9 @@ void verify_alg_is_what_online_verify_needs(void**) {
 }
 
 std::uint64_t bitmap_bytes(bool use_rle) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.net.use_rle = use_rle;
-    story it(settings);
+    option_story it(settings);
     packet_tap tap(it);
     it.up_and_synced();
     const auto plain = tap.sent[0][wire::command::bitmap];

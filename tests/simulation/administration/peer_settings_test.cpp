@@ -11,9 +11,9 @@ namespace {
 using namespace lockstep;
 using options::after_split_brain;
 using replica::only_peer;
+using simulation::option_pair;
+using simulation::option_story;
 using simulation::second;
-using simulation::small_pair;
-using simulation::story;
 using state::connection;
 
 struct difference {
@@ -25,7 +25,7 @@ struct difference {
 const std::string way_out =
     "Set the same values in both net sections, then on both nodes: drbdadm adjust.";
 
-void meet(story& it, const difference& row) {
+void meet(option_story& it, const difference& row) {
     for (unsigned side = 0; side < 2; ++side) {
         auto& net = it.nodes[side]->settings().net;
         assert_true(options::set(net, row.option, row.values[side]).has_value());
@@ -53,7 +53,7 @@ void what_differs_is_in_the_log_with_both_values_and_the_way_out(void**) {
     for (const difference& row : rows) {
         std::array<unsigned, 2> gave_up{};
         for (std::uint64_t seed = 1; seed <= 10; ++seed) {
-            story it(small_pair(), seed);
+            option_story it(option_pair(), seed);
             meet(it, row);
             for (unsigned side = 0; side < 2; ++side) {
                 const bool alone = it.connection(side) == connection::standalone;
@@ -73,7 +73,7 @@ void what_differs_is_in_the_log_with_both_values_and_the_way_out(void**) {
 
 // Who discards its own changes has a peer that discards those of the other side.
 void a_policy_that_is_changed_on_a_live_connection_is_turned_round_on_the_peer(void**) {
-    story it;
+    option_story it;
     it.up_and_synced();
     auto net = it.nodes[0]->status().peers[only_peer].net;
     net.after_sb_0pri = after_split_brain::discard_local;
@@ -88,7 +88,7 @@ void a_policy_that_is_changed_on_a_live_connection_is_turned_round_on_the_peer(v
 }
 
 void a_policy_that_does_not_exist_is_not_taken_over(void**) {
-    story it;
+    option_story it;
     it.up_and_synced();
     auto net = it.nodes[0]->status().peers[only_peer].net;
     net.after_sb_1pri = after_split_brain::discard_younger_primary; // after-sb-0pri has it

@@ -4,16 +4,16 @@
 namespace {
 
 using namespace lockstep;
+using simulation::option_pair;
+using simulation::option_story;
 using simulation::second;
-using simulation::small_pair;
-using simulation::story;
 using state::connection;
 using state::disk;
 
 // --- on-no-data-accessible ---
 
 // The peer is gone, and then the disk.
-void lose_all_data(story& it) {
+void lose_all_data(option_story& it) {
     it.up_and_synced();
     it.write_one(0, 0);
     it.nodes[1]->crash(true);
@@ -26,10 +26,10 @@ void lose_all_data(story& it) {
 
 void on_no_data_accessible_freezes_or_fails(void**) {
     for (const auto policy : {options::on_no_data::io_error, options::on_no_data::suspend_io}) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.resource.on_no_data_accessible = policy;
         settings.external_metadata = true;
-        story it(settings);
+        option_story it(settings);
         lose_all_data(it);
         it.write(0, 0, 8, 8);
         it.read(0, 0, 0, 8);
@@ -51,10 +51,10 @@ void on_no_data_accessible_freezes_or_fails(void**) {
 }
 
 void resume_io_gives_up_what_on_no_data_accessible_froze(void**) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.resource.on_no_data_accessible = options::on_no_data::suspend_io;
     settings.external_metadata = true;
-    story it(settings);
+    option_story it(settings);
     lose_all_data(it);
     it.write(0, 0, 8, 8);
     it.run_for(10 * second);
@@ -68,7 +68,7 @@ void resume_io_gives_up_what_on_no_data_accessible_froze(void**) {
 
 void a_primary_that_went_down_without_its_peer_was_degraded(void**) {
     for (const bool alone : {false, true}) {
-        story it;
+        option_story it;
         it.up_and_synced();
         if (alone) {
             it.nodes[1]->crash(true);

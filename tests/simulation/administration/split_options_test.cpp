@@ -9,15 +9,15 @@ namespace {
 using namespace lockstep;
 using replica::only_peer;
 using asb = options::after_split_brain;
+using simulation::option_pair;
+using simulation::option_story;
 using simulation::second;
-using simulation::small_pair;
-using simulation::story;
 using state::connection;
 using state::role;
 
 // A and B were parted, both were promoted, and both wrote; B wrote more.
-struct split : story {
-    explicit split(const simulation::node_settings& settings) : story(settings) {
+struct split : option_story {
+    explicit split(const simulation::node_settings& settings) : option_story(settings) {
         up_and_synced();
         disconnect(0);
         wait([this] { return connection(1) == connection::wf_connection; }, "parted");
@@ -62,7 +62,7 @@ struct split : story {
 };
 
 void after_sb_2pri_decides_between_two_primaries(void**) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.net.allow_two_primaries = true;
     settings.net.after_sb_0pri = asb::discard_least_changes;
     settings.net.after_sb_2pri = asb::disconnect;
@@ -79,7 +79,7 @@ void after_sb_2pri_decides_between_two_primaries(void**) {
 
 void always_asbp_applies_the_policies_to_an_older_split(void**) {
     for (const bool always : {false, true}) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.net.always_asbp = always;
         split it(settings);
         it.nodes[0]->settings().net.after_sb_0pri = asb::discard_local;
@@ -102,7 +102,7 @@ void rr_conflict_decides_when_a_primary_would_have_to_sync(void**) {
     using options::rr_conflict;
     for (const rr_conflict policy :
          {rr_conflict::disconnect, rr_conflict::call_pri_lost, rr_conflict::violently}) {
-        auto settings = small_pair();
+        auto settings = option_pair();
         settings.net.rr_conflict = policy;
         settings.net.after_sb_0pri = asb::discard_least_changes;
         settings.net.after_sb_1pri = asb::violently_as_0p;

@@ -9,9 +9,9 @@ namespace {
 
 using namespace lockstep;
 using replica::only_peer;
+using simulation::option_pair;
 using simulation::read_superblock;
 using simulation::second;
-using simulation::small_pair;
 using state::connection;
 using state::disk;
 using state::role;
@@ -24,7 +24,7 @@ constexpr std::uint32_t state_packet = 0x0e;
 constexpr std::uint32_t enable_replication = 0x59;
 constexpr std::size_t header = 16;
 
-struct nine_story : simulation::story {
+struct nine_story : simulation::option_story {
     nine_story() {
         net.dialect.marked = false;
         net.faults.cuts_anywhere = false;
@@ -237,7 +237,7 @@ void with_data_integrity_zeroes_reach_it_as_data(void**) {
         }
     };
     for (const char* algorithm : {"", "crc32c"}) {
-        auto net = small_pair().net;
+        auto net = option_pair().net;
         net.data_integrity_alg = algorithm;
         for (auto& each : it.nodes) {
             it.check(each->peer().change_net_options(net).ok, "net-options");

@@ -6,19 +6,19 @@ namespace {
 using namespace lockstep;
 using replica::only_peer;
 using simulation::millisecond;
+using simulation::option_pair;
+using simulation::option_story;
 using simulation::second;
-using simulation::small_pair;
-using simulation::story;
 using state::connection;
 
 simulation::node_settings slow_volumes(simulation::volume_number count) {
-    auto settings = small_pair();
+    auto settings = option_pair();
     settings.volumes = count;
     settings.disk.c_max_rate_kib = 2048;
     return settings;
 }
 
-void depend(story& it, simulation::volume_number volume, std::int32_t minor) {
+void depend(option_story& it, simulation::volume_number volume, std::int32_t minor) {
     for (unsigned side = 0; side < 2; ++side) {
         auto wanted = it.status(side, volume).disk_options;
         wanted.resync_after = minor;
@@ -26,11 +26,11 @@ void depend(story& it, simulation::volume_number volume, std::int32_t minor) {
     }
 }
 
-bool paused_after(const story& it, unsigned side, simulation::volume_number volume) {
+bool paused_after(const option_story& it, unsigned side, simulation::volume_number volume) {
     return it.status(side, volume).at[only_peer].state.sync_paused_after;
 }
 
-void begin_first_sync(story& it) {
+void begin_first_sync(option_story& it) {
     it.attach_both();
     it.connect_both();
     it.wait(
@@ -45,7 +45,7 @@ void begin_first_sync(story& it) {
 }
 
 void without_resync_after_all_volumes_sync_at_once(void**) {
-    story it(slow_volumes(3));
+    option_story it(slow_volumes(3));
     begin_first_sync(it);
     for (simulation::volume_number number = 0; number < 3; ++number) {
         it.check(it.status(1, number).at[only_peer].state.connection == connection::sync_target,
@@ -54,7 +54,7 @@ void without_resync_after_all_volumes_sync_at_once(void**) {
 }
 
 void a_chain_of_volumes_syncs_one_after_the_other(void**) {
-    story it(slow_volumes(3));
+    option_story it(slow_volumes(3));
     it.attach_both();
     depend(it, 1, 0);
     depend(it, 2, 1);
@@ -83,7 +83,7 @@ void a_chain_of_volumes_syncs_one_after_the_other(void**) {
 }
 
 void another_resource_that_syncs_goes_first(void**) {
-    story it(slow_volumes(1));
+    option_story it(slow_volumes(1));
     it.attach_both();
     depend(it, 0, 17);
     it.nodes[1]->busy_elsewhere.insert(17);
@@ -106,7 +106,7 @@ void another_resource_that_syncs_goes_first(void**) {
 }
 
 void what_syncs_is_shown_to_the_other_resources(void**) {
-    story it(slow_volumes(2));
+    option_story it(slow_volumes(2));
     begin_first_sync(it);
     for (unsigned side = 0; side < 2; ++side) {
         it.check(it.nodes[side]->shown_busy == std::set<std::uint32_t>({0, 1}), "both are shown");
@@ -118,7 +118,7 @@ void what_syncs_is_shown_to_the_other_resources(void**) {
 }
 
 void a_cycle_is_refused(void**) {
-    story it(slow_volumes(2));
+    option_story it(slow_volumes(2));
     it.attach_both();
     const auto code = [&](simulation::volume_number volume, std::int32_t minor) {
         auto wanted = it.status(0, volume).disk_options;

@@ -18,7 +18,7 @@
 
 namespace lockstep::simulation {
 
-inline node_settings small_pair() {
+inline node_settings option_pair() {
     node_settings settings;
     settings.device_sectors = 16384; // 8 MiB
     settings.disk.c_max_rate_kib = 1 << 20;
@@ -88,8 +88,8 @@ private:
                                                 wire::packet_stream(wire::socket_kind::data)};
 };
 
-struct story : pair_world {
-    explicit story(const node_settings& settings = small_pair(), std::uint64_t seed = 1)
+struct option_story : pair_world {
+    explicit option_story(const node_settings& settings = option_pair(), std::uint64_t seed = 1)
         : pair_world(seed, settings) {
         for (auto& each : nodes) {
             each->on_log = [this](unsigned from, std::string_view text) {

@@ -9,7 +9,7 @@
 #include "unit/config/reading.hpp"
 
 // Last: CMocka has a macro of the name `fail`.
-#include "unit/cmocka.hpp"
+#include "unit/config/assert_error.hpp"
 
 using namespace lockstep::config;
 using namespace config_tests;
@@ -22,11 +22,6 @@ void assert_says(const reading& found, std::string_view text) {
         print_message("wanted: %s\ngot: %s\n", std::string(text).c_str(), found.text().c_str());
     }
     assert_true(contains(found.text(), text));
-}
-
-void assert_error(const reading& found, std::string_view text) {
-    assert_says(found, text);
-    assert_false(found.valid());
 }
 
 void assert_good(const reading& found) {
