@@ -34,7 +34,7 @@ function(lockstep_room_options target)
     # Its sources are included by their whole paths. With those in __FILE__ no other clone would find
     # them in the compiler's cache.
     target_compile_options(${target} PRIVATE -fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
-    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 12)
+    set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE ${LOCKSTEP_UNITY_SOURCES})
   endif()
 endfunction()
 
@@ -82,9 +82,11 @@ endfunction()
 # lockstep_test(name SOURCES a.cpp DEPENDS kernel/format LIBRARIES ... LABELS unit)
 # makes a CMocka program and registers it with ctest. AS_SHIPPED: it can't run with sanitizers (it
 # counts allocations, or locks memory), so builds with sanitizers do without it. LONG: most of its
-# time goes into its own code.
+# time goes into its own code. APART: it can't join a batch (see test_batches.cmake), because it opens
+# a namespace of the product, replaces a function, has a main with parameters, or needs a header or a
+# library that conflicts with those of its neighbours.
 function(lockstep_test name)
-  cmake_parse_arguments(TEST "AS_SHIPPED;LONG" "" "SOURCES;DEPENDS;LIBRARIES;LABELS" ${ARGN})
+  cmake_parse_arguments(TEST "APART;AS_SHIPPED;LONG" "" "SOURCES;DEPENDS;LIBRARIES;LABELS" ${ARGN})
   if(TEST_AS_SHIPPED AND LOCKSTEP_SANITIZE)
     return()
   endif()
@@ -98,6 +100,10 @@ function(lockstep_test name)
   if(NOT TEST_LONG)
     # Optimising tests takes longer than running them as they are.
     target_compile_options(${name} PRIVATE -O0 $<$<CONFIG:RelWithDebInfo>:-g0>)
+  endif()
+  list(LENGTH TEST_SOURCES count)
+  if(count EQUAL 1 AND NOT TEST_APART)
+    set_property(GLOBAL APPEND PROPERTY LOCKSTEP_BATCHED_TESTS ${name})
   endif()
   add_test(NAME ${name} COMMAND ${name})
   if(NOT TEST_LABELS)

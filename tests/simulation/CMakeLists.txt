@@ -28,15 +28,18 @@ lockstep_stories(administration administration auto_promote congestion disk_opti
 lockstep_stories(data_path commit completion concurrent_writes full_log integrity received_writes two_primaries
                  write_order)
 lockstep_stories(disks attach block_size both_disks disk_return failed_write hung_disk restored_disk scrub)
-lockstep_stories(distant distant_takeover)
+lockstep_test(simulation_distant_takeover APART SOURCES distant/distant_takeover_test.cpp DEPENDS kernel/replica
+              LIBRARIES simulation_world LABELS simulation)
 lockstep_stories(drbd9 drbd_9_peer generation_probe in_kernel_peer mesh_mixed metadata_v09 mixed_busy_source
                  mixed_meeting mixed_packets mixed_recovery mixed_resync)
 lockstep_stories(fencing fencing_disk fencing_promotion fencing_resync fencing handlers leaning_primary read_lease
                  recovery resent_writes)
 lockstep_stories(mesh mesh_commands mesh_fencing mesh_handlers mesh_hosts mesh_indirect_resync mesh_lease
                  mesh_membership mesh_pass_on mesh_policies mesh_primaries mesh_protocols mesh_quorum
-                 mesh_reconfiguration mesh_resize mesh_restart mesh_resync mesh_split_brain mesh_status mesh_stream)
+                 mesh_resize mesh_restart mesh_resync mesh_split_brain mesh_status mesh_stream)
 lockstep_stories(mesh mesh_backlog)
+lockstep_test(simulation_mesh_reconfiguration APART SOURCES mesh/mesh_reconfiguration_test.cpp DEPENDS kernel/replica
+              LIBRARIES simulation_world LABELS simulation)
 lockstep_stories(resize resize_faults resize_races resize volume_added volume_removed)
 lockstep_stories(resync full_sync_start generation large_bitmap large_volume lasting_marks locked_areas pace
                  resync_order split_brain sync_end)

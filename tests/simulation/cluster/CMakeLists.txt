@@ -14,3 +14,4 @@ lockstep_room_options(simulation_cluster)
 
 lockstep_test(simulation_relations LONG SOURCES relations_test.cpp related_cluster.cpp DEPENDS daemon/resource
               LIBRARIES simulation_core_host fmt::fmt LABELS simulation)
+set_tests_properties(simulation_relations PROPERTIES COST 10) # it would otherwise be the last to begin

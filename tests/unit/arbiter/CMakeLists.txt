@@ -10,7 +10,7 @@ lockstep_room_options(arbiter_later)
 target_compile_options(arbiter_later PRIVATE -O0)
 target_compile_definitions(arbiter_later PUBLIC LOCKSTEP_CODEC_FORMAT=6)
 target_link_libraries(arbiter_later PUBLIC daemon_arbiter)
-lockstep_test(arbiter_versions_test SOURCES versions_test.cpp LIBRARIES arbiter_later)
+lockstep_test(arbiter_versions_test APART SOURCES versions_test.cpp LIBRARIES arbiter_later)
 
 lockstep_test(arbiter_resource_test SOURCES resource_arbiter_test.cpp DEPENDS daemon/arbiter)
 lockstep_test(arbiter_survivor_test SOURCES survivor_test.cpp DEPENDS daemon/arbiter)

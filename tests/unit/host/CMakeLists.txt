@@ -1,8 +1,9 @@
-foreach(test event_loop keeper log helper link_setup link_meeting peer_link link_options disk
+foreach(test event_loop keeper log helper link_setup link_meeting peer_link disk
              disk_blocks late_acks link_filters memory_growth resync_turns
              fault_injection cpu_latency worker_thread)
   lockstep_test(host_${test}_test SOURCES ${test}_test.cpp DEPENDS kernel/host kernel/base)
 endforeach()
+lockstep_test(host_link_options_test APART SOURCES link_options_test.cpp DEPENDS kernel/host kernel/base)
 # The same rules hold for the loop's other backend.
 foreach(test event_loop keeper log link_meeting peer_link disk disk_blocks link_filters memory_growth worker_thread)
   add_test(NAME host_${test}_without_io_uring COMMAND ${LOCKSTEP_WITHOUT_IO_URING} $<TARGET_FILE:host_${test}_test>)

@@ -1,1 +1,1 @@
-lockstep_test(watchdog_test SOURCES watchdog_test.cpp DEPENDS daemon/lockstepd/health)
+lockstep_test(watchdog_test APART SOURCES watchdog_test.cpp DEPENDS daemon/lockstepd/health)
