@@ -30,7 +30,7 @@ PKG_CONFIG_SYSROOT_DIR=$root PKG_CONFIG_LIBDIR=$root/usr/lib/aarch64-linux-gnu/p
     -DCMAKE_{C,CXX}_COMPILER_TARGET=aarch64-linux-gnu -DCMAKE_FIND_ROOT_PATH_MODE_{LIBRARY,INCLUDE,PACKAGE}=ONLY \
     -DCMAKE_{SHARED,MODULE}_LINKER_FLAGS=-fuse-ld=lld \
     -DCMAKE_FIND_ROOT_PATH_MODE_PROGRAM=NEVER -DCMAKE_CROSSCOMPILING_EMULATOR="$(IFS=';'; echo "${emulator[*]}")" >/dev/null
-cmake --build build/arm64 | progress arm64
+with_large_heap cmake --build build/arm64 | progress arm64
 
 for kind in '' --cluster --mesh '--mesh --cluster' --distant; do
     # shellcheck disable=SC2086 # no word, or two
@@ -38,6 +38,11 @@ for kind in '' --cluster --mesh '--mesh --cluster' --distant; do
         <("${emulator[@]}" build/arm64/tests/simulation/simulate --digest --seed 1 --count 5 $kind | grep digest)
 done
 
+mapfile -t programs < <(find build/arm64/tests/unit -type f -regextype egrep -regex ".*/($on_kernel)")
+[ "${#programs[@]}" = "$(tr '|' '\n' <<<"$on_kernel" | wc -l)" ]
+tests/platforms/arm64_kernel.sh "$root" "${programs[@]}"
+
+# These come last, because the check counts the tests by the last line of a step.
 # A test that is a script starts programs, which the kernel cannot run without the emulator.
 names=$(ctest --test-dir build/arm64 --show-only=json-v1 | python3 -c 'import json, sys
 print("\n".join(each["name"] for each in json.load(sys.stdin)["tests"] if "qemu" in each.get("command", [""])[0]))' |
@@ -45,7 +50,3 @@ print("\n".join(each["name"] for each in json.load(sys.stdin)["tests"] if "qemu"
 # Emulation takes four times as long.
 LOCKSTEP_SLOWNESS=$(python3 -B tests/run_tests.py --slowness | awk '{ print 4 * $1 }') \
     python3 -B tests/run_tests.py arm64 build/arm64 "$(nproc)" '^(unit|simulation)$' --without '^(slow|seeds)$' --names "^($names)\$"
-
-mapfile -t programs < <(find build/arm64/tests/unit -type f -regextype egrep -regex ".*/($on_kernel)")
-[ "${#programs[@]}" = "$(tr '|' '\n' <<<"$on_kernel" | wc -l)" ]
-tests/platforms/arm64_kernel.sh "$root" "${programs[@]}"
