@@ -23,26 +23,29 @@ HAS_IO_URING = "epoll" not in sys.argv[3:]
 DISKS = ["64M", "3G"]
 MOUNTS = {"r0": "/mnt", "r1": "/srv"}
 HOGS = "systemd-run -q --collect -u hogs -p OOMPolicy=continue sh -c 'while :; do tail /dev/zero; done'"
-# A file in memory leaves so little page cache that a writer and the starts of programs wait for most of the time. The amount
-# depends on the kernel, and a little more calls the OOM killer, so the file grows only while they wait less.
+# Ballast leaves so little page cache that a writer and the starts of programs wait for most of the time. The amount depends on
+# the kernel, so the ballast grows only while they wait less. A little more calls the OOM killer, which cannot free a file and
+# would end one process after the other. So the last part is the memory of a `tail`, which it ends first.
 THRASH = """mkdir /ballast; mount -t tmpfs -o size=100% none /ballast; trap 'umount /ballast' EXIT
     waited() { read -r _ _ _ _ total </proc/pressure/memory; total=${total#total=} now=${EPOCHREALTIME/./}; }
-    spare() { awk '/^MemAvailable/ { print $2 - 12000 }' /proc/meminfo; }
+    spare() { awk '/^MemAvailable/ { print $2 - 24000 }' /proc/meminfo; }
+    new_tail() { exec 7> >(echo 1000 >/proc/self/oom_score_adj; exec tail >/dev/null); printf '%8000000s' >&7 || true; }
     while (($(spare) > 2000)); do fallocate -l $(($(spare) / 2))K /ballast/$RANDOM$RANDOM; done
     : >/ballast/on; exec 8<> <(:)
     while [ -e /ballast/on ]; do dd if=/dev/zero of=/srv/dirty bs=64k count=200 conv=notrunc status=none || true; done &
     while [ -e /ballast/on ]; do lvm version && journalctl --version && perl -MPOSIX -e1 || true; done >/dev/null 2>&1 &
+    loops=$(jobs -p); trap '' PIPE; new_tail
     waited; before=$total end=$((SECONDS + 300)) thrashes=
     while ((SECONDS < end)); do
         last=$total then=$now; read -rt 1 -u 8 || true; waited
         if ((10 * (total - last) < 5 * (now - then))); then
-            printf '%262144s' >>/ballast/last
+            printf '%262144s' >&7 || new_tail
         elif [ -z "$thrashes" ]; then
             thrashes=yes end=$((SECONDS + 90))
         fi
     done
-    for each in /ballast/*; do : >$each; done; rm /ballast/on
-    wait
+    exec 7>&-; for each in /ballast/*; do : >$each; done; rm /ballast/on
+    wait $loops
     echo $(((total - before) / 1000000))"""
 # It is no step of the resource, and it ignores SIGTERM until the end of the shutdown.
 STRAY_WRITER = ("systemd-run -q -p DefaultDependencies=no bash -c 'trap \"\" TERM; exec 9>>{0}/log; "
