@@ -1,7 +1,6 @@
 # With LOCKSTEP_PCH the compiler parses the common headers once, and not for each source. A missing include
 # then goes unnoticed, but clang-tidy and `./check packages` read the sources without them.
 
-# <filesystem> and JSON are left out: they bring std::quoted, which would compete with that of kernel/options.
 set(LOCKSTEP_COMMON_HEADERS <algorithm> <array> <charconv> <chrono> <deque> <fstream> <functional> <map> <memory>
     <optional> <set> <span> <sstream> <string> <variant> <vector> <fmt/format.h> <fmt/ranges.h> <tl/expected.hpp>)
 set(LOCKSTEP_JSON_HEADER ${CMAKE_CURRENT_LIST_DIR}/precompiled_json.hpp)

@@ -207,7 +207,8 @@ std::string quoted(std::string_view text) {
 
 std::string show_line(const setting& entry) {
     const option_row& row = *entry.row;
-    const std::string value = row.kind == kind::text ? quoted(entry.text) : entry.text;
+    // Without the namespace, the call finds std::quoted wherever a header has declared that.
+    const std::string value = row.kind == kind::text ? options::quoted(entry.text) : entry.text;
     std::string line = fmt::format("{:<16}\t{};", row.name, value);
     if (!row.unit.empty() || entry.is_default) {
         line += " # ";
