@@ -1,6 +1,7 @@
 #include "daemon/cli/lockstep/move_commands.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <thread>
 #include <utility>
@@ -19,11 +20,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A resync begins a moment after the connection, and the record follows a moment after its end.
+// A resync begins a moment after the connection. A moment after its end the record follows, and
+// so does the target's report that it can take the resource.
 constexpr auto resync_seen_within = 3s;
-// The Primary can record a replica as in sync before that replica's node has reported its own
-// state.
-constexpr auto target_reports_within = 3s;
 constexpr auto preview_interval = 250ms;
 
 struct preview {
@@ -130,30 +129,34 @@ std::string lines_of(const preview& seen, bool is_real) {
                                                    : "No resource would move.\n";
 }
 
+// Returns the first preview that is not `unsettled`, or the last one within `patience`. The daemon
+// tells its clients of no changes, so this asks again.
+result<preview> settled_preview(const request& move, std::chrono::seconds limit,
+                                std::chrono::seconds patience,
+                                const std::function<bool(const preview&)>& unsettled) {
+    auto asked = ask_for_preview(move, limit);
+    for (const auto end = std::chrono::steady_clock::now() + patience;
+         asked && unsettled(*asked) && std::chrono::steady_clock::now() < end;) {
+        std::this_thread::sleep_for(preview_interval);
+        asked = ask_for_preview(move, limit);
+    }
+    return asked;
+}
+
 // If no target reports in time, the move itself is refused and says why.
 void await_target(const request& move, std::chrono::seconds limit) {
-    const auto patience = std::min<std::chrono::seconds>(limit, target_reports_within);
+    const auto patience = std::min<std::chrono::seconds>(limit, resync_seen_within);
     fmt::print(stderr, "lockstep: waiting up to {} s for a node that can take {}\n",
                patience.count(), move.resource);
-    const auto end = std::chrono::steady_clock::now() + patience;
-    while (std::chrono::steady_clock::now() < end) {
-        std::this_thread::sleep_for(preview_interval);
-        if (const auto seen = ask_for_preview(move, limit); !seen || !seen->lacks_target()) {
-            return;
-        }
-    }
+    (void)settled_preview(move, limit, patience, &preview::lacks_target);
 }
 
 } // namespace
 
 result<> print_preview(const request& move, std::chrono::seconds limit, preview_form form) {
-    auto asked = ask_for_preview(move, limit);
-    for (const auto end = std::chrono::steady_clock::now() + resync_seen_within;
-         asked && (!asked->stalled.empty() || asked->lacks_target()) &&
-         std::chrono::steady_clock::now() < end;) {
-        std::this_thread::sleep_for(preview_interval);
-        asked = ask_for_preview(move, limit);
-    }
+    auto asked = settled_preview(move, limit, resync_seen_within, [](const preview& seen) {
+        return !seen.stalled.empty() || seen.lacks_target();
+    });
     return asked.and_then([&](const preview& seen) -> result<> {
         fmt::print("{}", form == preview_form::json ? seen.for_programs + "\n"
                                                     : lines_of(seen, form == preview_form::real));
