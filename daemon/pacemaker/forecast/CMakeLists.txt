@@ -1,5 +1,5 @@
 lockstep_room(daemon/pacemaker/forecast
-  SOURCES fencer_rules.cpp forecast.cpp scheduler_report.cpp
+  SOURCES fencer_rules.cpp forecast.cpp sbd_settings.cpp scheduler_report.cpp
   DEPENDS kernel/base agent/status daemon/pacemaker/cib daemon/base/xml
   LIBRARIES tl::expected
   PRIVATE fmt::fmt)

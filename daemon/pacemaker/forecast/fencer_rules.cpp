@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstring>
 #include <map>
+#include <optional>
 #include <span>
 #include <sstream>
 #include <vector>
@@ -65,25 +66,32 @@ std::vector<topology> topologies_for(const cib::configuration& all, const std::s
     return found;
 }
 
+std::string property(const cib::configuration& all, const char* name) {
+    const auto found = all.properties.find(name);
+    return found != all.properties.end() ? found->second : "";
+}
+
 // With a watchdog, a lost node fences itself.
 bool has_watchdog(const cib::configuration& all) {
-    const auto timeout = all.properties.find("stonith-watchdog-timeout");
-    return all.is_on("have-watchdog", false) && timeout != all.properties.end() &&
-           timeout->second.find_first_of("123456789") != std::string::npos;
+    return all.is_on("have-watchdog", false) &&
+           property(all, "stonith-watchdog-timeout").find_first_of("123456789") !=
+               std::string::npos;
+}
+
+// How long the fencer waits for the watchdog. A negative property stands for twice SBD's timeout.
+// Zero: the fencer does not count on the watchdog. None: the time is written in an unknown way.
+std::optional<std::chrono::milliseconds> watchdog_wait(const cib::configuration& all,
+                                                       std::chrono::milliseconds sbd_timeout) {
+    const std::string written = property(all, "stonith-watchdog-timeout");
+    return written.starts_with('-') ? 2 * sbd_timeout : cib::duration_of(written);
 }
 
 // Before Pacemaker 2.1.8, the fencer gives up after 1.2 times stonith-timeout, also while it waits
 // for a watchdog. Each repetition then fails in the same way.
-bool gives_up_before_watchdog(const cib::configuration& all) {
-    const auto value = [&all](const char* name) {
-        const auto found = all.properties.find(name);
-        return found != all.properties.end() ? found->second : "";
-    };
-    const auto watchdog = cib::duration_of(value("stonith-watchdog-timeout"));
+bool gives_up_before(const cib::configuration& all, std::chrono::milliseconds wait) {
     const auto limit =
-        cib::duration_of(value("stonith-timeout")).value_or(std::chrono::seconds(60));
-    return ::strverscmp(value("dc-version").c_str(), "2.1.8") < 0 && watchdog &&
-           *watchdog >= limit * 6 / 5;
+        cib::duration_of(property(all, "stonith-timeout")).value_or(std::chrono::seconds(60));
+    return ::strverscmp(property(all, "dc-version").c_str(), "2.1.8") < 0 && wait >= limit * 6 / 5;
 }
 
 // Empty if a level would succeed.
@@ -102,8 +110,11 @@ names missing_devices(const topology& levels, const names& usable) {
 
 std::string why_unfenceable(const cib::configuration& all, const scheduler_report& now,
                             const std::string& target, const names& offered,
-                            bool are_both_halves_quorate) {
-    names usable = has_watchdog(all) && !are_both_halves_quorate ? names{"watchdog"} : names{};
+                            bool are_both_halves_quorate, std::chrono::milliseconds sbd_timeout) {
+    const auto wait = watchdog_wait(all, sbd_timeout);
+    const bool lacks_wait = wait == std::chrono::milliseconds::zero();
+    names usable =
+        has_watchdog(all) && !lacks_wait && !are_both_halves_quorate ? names{"watchdog"} : names{};
     for (const scheduler_report::instance& each : now.instances) {
         if (each.is_fencing_device && each.is_working && !each.is_disabled &&
             offered.contains(each.id)) {
@@ -117,9 +128,15 @@ std::string why_unfenceable(const cib::configuration& all, const scheduler_repor
                                target, fmt::join(missing, ", "));
         }
     }
-    if (usable == names{"watchdog"} && gives_up_before_watchdog(all)) {
-        return "its fencing ends before the wait for the watchdog does: set the property "
-               "stonith-timeout higher than stonith-watchdog-timeout";
+    if (usable == names{"watchdog"} && wait && gives_up_before(all, *wait)) {
+        return fmt::format(
+            "its fencing ends before the wait for the watchdog does: set the property "
+            "stonith-timeout higher than {} s",
+            std::chrono::ceil<std::chrono::seconds>(*wait).count());
+    }
+    if (usable.empty() && has_watchdog(all) && lacks_wait) {
+        return "a negative stonith-watchdog-timeout has no effect without SBD_WATCHDOG_TIMEOUT: "
+               "set the property to twice the timeout of SBD's watchdog";
     }
     if (usable.empty() && has_watchdog(all)) {
         return "a watchdog resets only a node without quorum, and with two_node both have it: add "

@@ -161,7 +161,7 @@ void describe_fencing(const evidence& seen, status::pacemaker_forecast& into) {
         const auto offered = seen.devices.find(node);
         std::string why = why_unfenceable(seen.configuration, seen.now, node,
                                           offered != seen.devices.end() ? offered->second : names{},
-                                          seen.are_both_halves_quorate);
+                                          seen.are_both_halves_quorate, seen.sbd_timeout);
         if (why.empty()) {
             into.fenceable.insert(node);
         } else {

@@ -4,6 +4,7 @@
 // only explain a negative answer.
 #pragma once
 
+#include <chrono>
 #include <map>
 #include <set>
 #include <string>
@@ -24,6 +25,7 @@ struct evidence {
     // A simulation assumes that fencing succeeds, so the fencers of the other nodes are asked for
     // their devices.
     std::map<std::string, std::set<std::string>> devices; // by target
+    std::chrono::milliseconds sbd_timeout{};              // of this node; SBD wants the same on all
 };
 
 // `hosts` are the nodes that have a disk of the resource.

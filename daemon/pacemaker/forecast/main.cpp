@@ -27,7 +27,9 @@
 #include "agent/status/forecast_json.hpp"
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/pacemaker/forecast/forecast.hpp"
+#include "daemon/pacemaker/forecast/sbd_settings.hpp"
 #include "kernel/base/file_replacement.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace {
 
@@ -84,6 +86,15 @@ void add_local_devices(forecast::evidence& seen, const std::string& node) {
             seen.devices[node].insert(each.id);
         }
     }
+}
+
+std::chrono::milliseconds local_sbd_timeout() {
+    for (const char* path : {"/etc/default/sbd", "/etc/sysconfig/sbd"}) {
+        if (const auto text = read_file_unchanged(path)) {
+            return forecast::sbd_watchdog_timeout(*text);
+        }
+    }
+    return {};
 }
 
 result<forecast::scheduler_report> report_of(const std::string& cib_file) {
@@ -154,6 +165,7 @@ result<> answer(const question& asked, const std::string& directory) {
     seen.needed_for_quorum = asked.needed_for_quorum;
     seen.are_both_halves_quorate = asked.is_two_node;
     seen.devices = asked.devices;
+    seen.sbd_timeout = local_sbd_timeout();
     return gather(seen, directory).map([&] {
         for (const std::string& node : asked.unknown_devices) {
             add_local_devices(seen, node);

@@ -8,7 +8,7 @@ import os
 import subprocess
 import sys
 
-from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of
+from harness.offline_cluster import ROOM, OfflineCluster, enter, functions_of, run
 from harness.tap import run_tests
 
 RESOURCES = """<resources>
@@ -106,6 +106,25 @@ def an_old_fencer_must_outlast_the_watchdog(case):
     assert "set the property stonith-timeout higher" in obstacle(stonith_watchdog_timeout="90s")
     assert not obstacle(dc_version="2.1.10-5693eaeee")
     assert not obstacle(dc_version="2.1.7", stonith_timeout="2min")
+
+
+def a_negative_watchdog_timeout_stands_for_twice_that_of_sbd(case):
+    def obstacle(settings):
+        with open("/etc/default/sbd", "w", encoding="utf-8") as file:
+            file.write(settings)
+        return case.forecast()["obstacle"]
+
+    case.after()
+    for name, value in (("stonith-enabled", "true"), ("have-watchdog", "true"), ("stonith-watchdog-timeout", "-1"),
+                        ("dc-version", "2.1.5")):
+        case.cluster.run("crm_attribute", f"--name={name}", f"--update={value}")
+    run("mount", "-t", "tmpfs", "tmpfs", "/etc/default")
+    try:
+        assert not obstacle("SBD_WATCHDOG_TIMEOUT=35\n")
+        assert "stonith-timeout higher than 72 s" in obstacle('SBD_WATCHDOG_TIMEOUT=5\n SBD_WATCHDOG_TIMEOUT="36"\n')
+        assert "no effect without SBD_WATCHDOG_TIMEOUT" in obstacle("# SBD_WATCHDOG_TIMEOUT=5\n")
+    finally:
+        run("umount", "/etc/default")
 
 
 def a_node_is_fenceable_by_the_rules_of_the_fencer(case):
