@@ -6,6 +6,7 @@ import subprocess
 import sys
 
 from harness.checks import Failed
+from harness.disks import create_loop_devices
 from harness.tap import Tap
 
 
@@ -44,6 +45,8 @@ def chosen(scenarios, is_story):
 def run_scenarios(scenarios, *arguments, is_story=False):
     """Runs functions in order, each a test named by its name; TAP. How many failed. In a story each begins
     where the one before it has ended, so those after a failure are not run, and count as failed."""
+    if os.access("/dev/loop-control", os.W_OK):
+        create_loop_devices()
     scenarios = chosen(scenarios, is_story)
     tap = Tap(len(scenarios))
     for each in scenarios:

@@ -9,7 +9,7 @@ import sys
 import time
 
 from harness.checks import ended, expect, same, until
-from harness.disks import create_loop_devices, set_disks
+from harness.disks import set_disks
 from harness.nodes import Cluster
 from harness.pages import blocks
 from harness.resources import Resource, disk_checksum
@@ -175,7 +175,6 @@ def a_discarded_xfs_is_mounted_beside_the_surviving_one(mesh):
 
 
 def run_all():
-    create_loop_devices()
     with Cluster("divergence", sys.argv[1]) as cluster:
         return run_scenarios([
             a_pair_describes_its_split_brain_and_keeps_the_discarded_side,
