@@ -1,6 +1,6 @@
 # With LOCKSTEP_TEST_BATCHES the tests of a folder are compiled together, so that the compiler reads their headers and
-# instantiates their templates once. Each source gets a namespace of its own. Each test remains a program of its own,
-# whose main is that of its namespace.
+# instantiates their templates once. Each source gets a namespace of its own. A batch is linked once. Each of its tests
+# is a hard link to that program, which runs the main of the test whose name it is called by.
 #
 # A batch has the rooms and libraries of all its tests, so only the builds without batches check a test's DEPENDS.
 
@@ -12,9 +12,11 @@ set(LOCKSTEP_BATCH_PROPERTIES BINARY_DIR COMPILE_DEFINITIONS COMPILE_OPTIONS INC
 function(lockstep_test_batch batch tests)
   list(GET tests 0 first)
   get_target_property(directory ${first} SOURCE_DIR)
+  get_target_property(programs ${first} BINARY_DIR)
   # tests/clang_tidy.py finds the sources in a file below a folder of this name.
   set(stem ${CMAKE_BINARY_DIR}/Unity/${batch})
-  set(text "#include <${stem}.hpp>\n")
+  set(text "#include <${stem}.hpp>\n#include <cerrno>\n#include <cstdio>\n#include <cstring>\n")
+  set(calls)
   set(sources)
   set(libraries)
   foreach(test IN LISTS tests)
@@ -22,9 +24,11 @@ function(lockstep_test_batch batch tests)
     get_target_property(needed ${test} LINK_LIBRARIES)
     list(APPEND sources ${directory}/${source})
     list(APPEND libraries ${needed})
-    string(APPEND text "namespace of_${test} {\n#include \"${directory}/${source}\"\n}\n"
-           "extern \"C\" int main_of_${test}() { return of_${test}::main(); }\n")
+    string(APPEND text "namespace of_${test} {\n#include \"${directory}/${source}\"\n}\n")
+    string(APPEND calls "if (std::strcmp(name, \"${test}\") == 0) return of_${test}::main();\n")
   endforeach()
+  string(APPEND text "int main() {\nconst char* name = program_invocation_short_name;\n${calls}"
+         "std::fprintf(stderr, \"%s is not the name of a test in ${batch}\\n\", name);\nreturn 2;\n}\n")
   list(REMOVE_DUPLICATES libraries)
   file(CONFIGURE OUTPUT ${stem}.cpp CONTENT "${text}")
   add_custom_command(OUTPUT ${stem}.hpp DEPENDS ${LOCKSTEP_BATCH_INCLUDES} ${sources} DEPFILE ${stem}.d
@@ -41,7 +45,12 @@ function(lockstep_test_batch batch tests)
   foreach(test IN LISTS tests)
     set_target_properties(${test} PROPERTIES SOURCES $<TARGET_OBJECTS:${batch}> LINKER_LANGUAGE CXX
                           LINK_LIBRARIES "${libraries}" DISABLE_PRECOMPILE_HEADERS ON)
-    target_link_options(${test} PRIVATE LINKER:--defsym=main=main_of_${test})
+    if(NOT test STREQUAL first)
+      # The shell ignores the linker's command line, which follows as its arguments.
+      set_property(TARGET ${test} PROPERTY CXX_LINKER_LAUNCHER sh -c "ln -f '${programs}/${first}' '${programs}/${test}'")
+      set_property(TARGET ${test} PROPERTY LINK_DEPENDS ${programs}/${first})
+      add_dependencies(${test} ${first})
+    endif()
   endforeach()
 endfunction()
 
