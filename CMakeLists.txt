@@ -32,8 +32,9 @@ elseif(CCACHE AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
 elseif(CCACHE)
   # Clang's precompiled headers contain absolute paths, so another clone must not find them in the cache.
   # Without the depend mode, each miss runs the preprocessor over the headers that are precompiled.
+  # Without the inode cache, each call computes the hash of a precompiled header of many megabytes.
   set(CMAKE_CXX_COMPILER_LAUNCHER
-      env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_BASEDIR= CCACHE_DEPEND=1 ${CCACHE})
+      env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_BASEDIR= CCACHE_DEPEND=1 CCACHE_INODECACHE=1 ${CCACHE})
   add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
 endif()
 
