@@ -162,6 +162,7 @@ def a_reinstalled_node_gets_the_keys_of_the_device(site):
     survivor = server(site)
     lost = other_of(site, survivor)
     lost.power_off()
+    until(lambda: len((now := site.status(survivor))["members"]) == 1 and now["majority"], "the survivor decides alone", 60)
     site.install(lost)
     site.boot(lost)
     lost.write("/etc/lockstep/recipes/records.conf", survivor.run("cat", "/etc/lockstep/recipes/records.conf"))
