@@ -39,6 +39,10 @@ LIMIT_S = 1500 # as ctest has it for a test that names none
 REPEATED_MAX = 8
 JOBS_EACH = 2 # tests beside each other on each processor, with which the limits were chosen
 PROBE_S = 0.2 # what measure_slowness() times, on the two processors for which the limits were chosen
+# Autogroup scheduling divides the processors among sessions, and each service of a booted node has one. In ctest's
+# session, the commands of all tests together would get as much time as one such service.
+# No signal of the terminal reaches a test in another session, so it gets SIGTERM when ctest ends.
+IN_OWN_SESSION = ("setsid", "--wait", "setpriv", "--pdeathsig", "TERM")
 
 
 def measure_slowness() -> float:
@@ -67,7 +71,7 @@ class Test:
         values = {name: self.properties[name] for name in PROPERTIES if name in self.properties}
         values["TIMEOUT"] = self.properties.get("TIMEOUT", LIMIT_S) * times
         words = [f"{name} {quoted(text_of(value))}" for name, value in values.items()]
-        return (f"add_test({quoted(self.name)} {' '.join(map(quoted, self.command))})\n"
+        return (f"add_test({quoted(self.name)} {' '.join(map(quoted, [*IN_OWN_SESSION, *self.command]))})\n"
                 f"set_tests_properties({quoted(self.name)} PROPERTIES {' '.join(words)})\n")
 
 

@@ -166,6 +166,19 @@ def an_early_job_ends_with_the_check(clone):
         until(lambda job=pid: has_ended(job), f"the job ends after SIG{signal}")
 
 
+def each_test_has_its_own_share_of_the_processors(clone):
+    """The scheduler gives a share to each session."""
+    clone.add("leads", "test $(ps -o sid= $$) = $$")
+    clone.counts(1, 0)
+
+
+def a_test_ends_with_ctest(clone):
+    clone.add("waits", f"echo $$ >{clone.path}/started; kill -KILL $(ps -o ppid= $PPID) $PPID; exec sleep 600")
+    clone.shell("python3 -B tests/run_tests.py group build/some 1 unit >log 2>&1; exit", 137)
+    pid = int((clone.path / "started").read_text(encoding="ascii"))
+    until(lambda: has_ended(pid), "the test ends")
+
+
 def limits_are_longer_on_a_slow_machine(clone):
     clone.add("waits", "exec sleep 1.2", "LABELS unit TIMEOUT 1")
     clone.counts(0, 1)
@@ -186,6 +199,8 @@ TESTS = [
     an_unknown_part_is_refused,
     an_early_job_has_the_lowest_priority_and_its_failure_counts,
     an_early_job_ends_with_the_check,
+    each_test_has_its_own_share_of_the_processors,
+    a_test_ends_with_ctest,
     limits_are_longer_on_a_slow_machine,
 ]
 
