@@ -36,6 +36,11 @@ elseif(CCACHE)
   set(CMAKE_CXX_COMPILER_LAUNCHER
       env CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_BASEDIR= CCACHE_DEPEND=1 CCACHE_INODECACHE=1 ${CCACHE})
   add_compile_options("SHELL:-Xclang -fno-pch-timestamp")
+  # Clang needs a twentieth less time with this allocator. No program is linked with it.
+  find_library(LOCKSTEP_COMPILER_MALLOC libjemalloc.so.2)
+  if(LOCKSTEP_COMPILER_MALLOC)
+    list(INSERT CMAKE_CXX_COMPILER_LAUNCHER 1 LD_PRELOAD=${LOCKSTEP_COMPILER_MALLOC} MALLOC_CONF=thp:always,dirty_decay_ms:-1)
+  endif()
 endif()
 
 add_compile_options(-Wall -Wextra -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual)

@@ -57,7 +57,7 @@ fi
 # All that unit tests call, or that the manual's examples name: another Debian has no more than these.
 unit_packages="drbd-utils libxml2-utils nbdkit libnbd-bin qemu-utils man-db groff-base git file systemd
   nftables fio xfsprogs pcs faketime wireguard-tools lvm2 prometheus tmux zstd mold openssl"
-lint_packages="clang clang-format clang-tidy lld mypy pyflakes3 shellcheck"
+lint_packages="clang clang-format clang-tidy libjemalloc2 lld mypy pyflakes3 shellcheck"
 test_packages="$unit_packages $lint_packages
   qemu-system-common qemu-system-x86 qemu-system-arm busybox-static cpio mmdebstrap spin chromium debhelper lintian strace
   openssh-client openssh-sftp-server corosync-qdevice corosync-qnetd ansible-core rpm rpmlint qemu-user-static
