@@ -41,8 +41,10 @@ JOBS_EACH = 2 # tests beside each other on each processor, with which the limits
 PROBE_S = 0.2 # what measure_slowness() times, on the two processors for which the limits were chosen
 # Autogroup scheduling divides the processors among sessions, and each service of a booted node has one. In ctest's
 # session, the commands of all tests together would get as much time as one such service.
-# No signal of the terminal reaches a test in another session, so it gets SIGTERM when ctest ends.
-IN_OWN_SESSION = ("setsid", "--wait", "setpriv", "--pdeathsig", "TERM")
+# No signal of the terminal reaches a test in another session, so its process group gets SIGTERM when ctest ends.
+# Without `set -m` the test would have no such group, and would ignore SIGINT.
+IN_OWN_SESSION = ("setsid", "--wait", "setpriv", "--pdeathsig", "TERM", "bash", "-c",
+                  'trap "kill -- -\\$!" TERM; set -m; "$@" & set +m; wait $!', "test")
 
 
 def measure_slowness() -> float:

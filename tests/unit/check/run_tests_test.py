@@ -16,6 +16,9 @@ from harness.checks import until
 from harness.commands import has_ended
 from harness.tap import Tap, problem_of
 
+# For a test's script: ctest is the parent of its session's leader, and run_tests.py is the parent of ctest.
+KILL_THE_RUN = "ctest=$(ps -o ppid= $(ps -o sid= $$)); kill -KILL $(ps -o ppid= $ctest) $ctest"
+
 
 class Clone:
     """A repository with the scripts of ./check and a build of a few tests."""
@@ -101,7 +104,7 @@ def each_result_has_its_commit_and_its_time(clone):
 
 def an_interrupted_run_is_resumed(clone):
     clone.add("first", 'test -z "$LATER"')
-    clone.add("second", 'test -n "$LATER" || kill -KILL $(ps -o ppid= $PPID) $PPID')
+    clone.add("second", f'test -n "$LATER" || {{ {KILL_THE_RUN}; }}')
     clone.shell("python3 -B tests/run_tests.py group build/some 1 unit; exit", 137)
     clone.counts(1, 0, "--resume", LATER="yes")
 
@@ -168,15 +171,19 @@ def an_early_job_ends_with_the_check(clone):
 
 def each_test_has_its_own_share_of_the_processors(clone):
     """The scheduler gives a share to each session."""
-    clone.add("leads", "test $(ps -o sid= $$) = $$")
-    clone.counts(1, 0)
+    for name in ("first", "second"):
+        clone.add(name, f"ps -o sid= $$ >>{clone.path}/sessions")
+    clone.counts(2, 0)
+    assert len({os.getsid(0), *map(int, clone.shell("cat sessions").split())}) == 3
 
 
-def a_test_ends_with_ctest(clone):
-    clone.add("waits", f"echo $$ >{clone.path}/started; kill -KILL $(ps -o ppid= $PPID) $PPID; exec sleep 600")
+def a_test_and_its_children_end_with_ctest(clone):
+    """The child lives as long as this program, unless it gets a signal."""
+    clone.add("waits", f"tail -f /dev/null --pid {os.getpid()} >/dev/null & "
+                       f"echo $$ $! >{clone.path}/started; {KILL_THE_RUN}; wait")
     clone.shell("python3 -B tests/run_tests.py group build/some 1 unit >log 2>&1; exit", 137)
-    pid = int((clone.path / "started").read_text(encoding="ascii"))
-    until(lambda: has_ended(pid), "the test ends")
+    test, child = map(int, (clone.path / "started").read_text(encoding="ascii").split())
+    until(lambda: has_ended(test) and has_ended(child), "the test and its child end")
 
 
 def limits_are_longer_on_a_slow_machine(clone):
@@ -200,7 +207,7 @@ TESTS = [
     an_early_job_has_the_lowest_priority_and_its_failure_counts,
     an_early_job_ends_with_the_check,
     each_test_has_its_own_share_of_the_processors,
-    a_test_ends_with_ctest,
+    a_test_and_its_children_end_with_ctest,
     limits_are_longer_on_a_slow_machine,
 ]
 
