@@ -93,6 +93,20 @@ class Site(ABC):
             until(lambda here=machine: here.try_run(f"drbdadm dstate {self.resource}")[1] == "UpToDate/UpToDate\n",
                   f"both disks are in sync on {machine.name}", 600)
 
+    def is_redundant_for(self, machine: Machine) -> bool:
+        if not self.is_pacemakers:
+            return "in sync: alpha beta" in machine.try_run("lockstep status")[1]
+        code, constraints = machine.try_run("cibadmin --query --scope constraints")
+        return (code == 0 and "drbd-fence-by-handler" not in constraints
+                and "Online: [ alpha beta gamma ]" in machine.try_run("crm_mon -1")[1])
+
+    def until_redundant(self) -> None:
+        """After a boot, a disk can be in sync before its node has joined the cluster. Until then the fencing
+        constraint, or lockstepd's record, rightly forbids its promotion."""
+        self.in_sync()
+        for machine in self.servers:
+            until(lambda here=machine: self.is_redundant_for(here), f"{machine.name} knows that both may be promoted", 600)
+
     def move_to(self, machine: Machine) -> None:
         machine.run(f"crm_resource --resource ms_r1 --move --promoted --node {machine.name}" if self.is_pacemakers else
                     f"lockstep --wait 600 evict {self.resource} --to {machine.name}", 600)
@@ -101,7 +115,7 @@ class Site(ABC):
             machine.run("crm_resource --resource ms_r1 --clear")
 
     def clients_survive(self, event: str, cause: Callable[[], object], *then_on: Machine) -> None:
-        self.in_sync()
+        self.until_redundant()
         since = float(self.gamma.run("echo $EPOCHREALTIME"))
         cause()
         server = self.server(*then_on)
