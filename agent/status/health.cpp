@@ -188,9 +188,10 @@ health connected(const snapshot& of) {
     if (!is_synchronous(of)) {
         return asynchronous();
     }
+    // The engine cannot promise a promotion: a cluster manager may still exclude the peer.
     if (is_primary(of)) {
         return {urgency::none, "In sync: both nodes are UpToDate. If this node failed now, the "
-                               "peer could be promoted."};
+                               "peer would have all its data."};
     }
     return {urgency::none, "In sync: both nodes are UpToDate."};
 }

@@ -26,7 +26,8 @@ void says(urgency how, const std::string& sentence, const std::function<void(sna
 void a_pair_in_sync_is_safe(void**) {
     says(urgency::none, "In sync: both nodes are UpToDate.", [](snapshot&) {});
     says(urgency::none,
-         "In sync: both nodes are UpToDate. If this node failed now, the peer could be promoted.",
+         "In sync: both nodes are UpToDate. If this node failed now, the peer would have all its "
+         "data.",
          [](snapshot& now) { samples::set_role(now, state::role::primary); });
 }
 
