@@ -10,6 +10,7 @@
 
 #include "agent/daemon_client/client.hpp"
 #include "agent/drbdadm/last_valid.hpp"
+#include "agent/drbdsetup/engine_kill.hpp"
 #include "kernel/control/protocol/runtime_directory.hpp"
 #include "ocf/promotion_score.hpp"
 #include "ocf/validation.hpp"
@@ -159,12 +160,19 @@ result<resource_state> agent::look() {
             ? limit_ / 2
             : std::min<std::chrono::milliseconds>(limit_ / 2, patience_with_engine);
     bool has_looked_for_keeper = false;
-    for (const auto began = elapsed();;) {
+    owned_fd suspect; // the engine that has not answered since `began`
+    for (auto began = elapsed();;) {
+        const auto asked = elapsed();
         auto now = tools_->look();
         const bool lacks_keeper = now && !now->keeper_fault.empty() && how_.what != action::monitor;
+        // lockstepd may have killed the engine, whose silence does not count for its successor.
+        if ((!now || lacks_keeper) && drbdsetup::wait_for_end(suspect, 0ms)) {
+            suspect = tools_->open_engine();
+            began = asked;
+        }
         if (may_kill_engine() &&
             (now ? lacks_keeper : elapsed() - began + between_attempts >= patience) &&
-            tools_->kill_engine(lacks_keeper)) {
+            tools_->kill_engine(suspect, lacks_keeper)) {
             log(fmt::format("the engine of {} was killed, because {}", how_.with.resource,
                             now ? "its keeper " + now->keeper_fault : "it did not answer"));
             has_killed_ = true;

@@ -98,8 +98,7 @@ owned_fd resource_tools::open_process(std::string_view name) const {
     return drbdsetup::open_process_of({}, how_.with.resource, name);
 }
 
-bool resource_tools::kill_engine(bool with_keeper) const {
-    const owned_fd engine = open_process("lockstep-engine");
+bool resource_tools::kill_engine(const owned_fd& engine, bool with_keeper) const {
     if (with_keeper) {
         drbdsetup::kill_process(open_process("lockstep-keeper"));
     }
@@ -110,7 +109,7 @@ bool resource_tools::kill_engine(bool with_keeper) const {
 
 bool resource_tools::kill_leftover_keeper(std::chrono::milliseconds patience) const {
     const owned_fd keeper = open_process("lockstep-keeper");
-    if (drbdsetup::wait_for_end(keeper, patience) || open_process("lockstep-engine").valid()) {
+    if (drbdsetup::wait_for_end(keeper, patience) || open_engine().valid()) {
         return false;
     }
     drbdsetup::kill_process(keeper);

@@ -39,8 +39,10 @@ public:
     // An error: something runs, and does not answer.
     result<resource_state> look() const;
 
-    // False: there is no engine of Lockstep.
-    bool kill_engine(bool with_keeper) const;
+    // A pidfd. It is invalid if there is no engine of Lockstep.
+    owned_fd open_engine() const { return open_process("lockstep-engine"); }
+    // False: the pidfd is invalid.
+    bool kill_engine(const owned_fd& engine, bool with_keeper) const;
     // A keeper that outlasts its engine would block the next start. False: none was left.
     bool kill_leftover_keeper(std::chrono::milliseconds patience) const;
 

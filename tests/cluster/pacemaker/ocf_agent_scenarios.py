@@ -8,11 +8,13 @@ import contextlib
 import re
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from harness.checks import SLOWNESS, expect, until
 from harness.nodes import Cluster
 from harness.pair import Pair
 from harness.runner import main, run_scenarios
+from harness.verified_load import KILL_ENGINE
 
 AGENTS = "/usr/lib/ocf/resource.d"
 OURS = f"{AGENTS}/lockstep/drbd"
@@ -187,6 +189,25 @@ def a_hung_engine_is_killed_by_pacemakers_monitor_and_by_stop(pair):
         pair.in_sync()
 
 
+def the_successor_of_a_hung_engine_gets_its_own_time(pair):
+    """As if lockstepd had killed the first engine. Each is silent for 12 s, and the monitor allows 18."""
+    alpha, silence = pair.alpha, 12 * SLOWNESS
+    answers(alpha, "promote", 0)  # only a Primary gets a successor
+    alpha.shell("kill -STOP $(pgrep -nx lockstep-engine)")
+    with ThreadPoolExecutor(1) as beside:
+        monitor = beside.submit(answers, alpha, "monitor", 8, crm_feature_set="3.16.1", CRM_meta_interval=10000,
+                                limit=40000)
+        time.sleep(silence)
+        successor = alpha.shell(f"pkill -STOP -x drbd{KILL_ENGINE}pkill -STOP -nx lockstep-engine; pkill -CONT -x drbd\n"
+                                "pgrep -nx lockstep-engine").strip()
+        time.sleep(silence)
+        resumed = alpha.try_run("kill", "-CONT", successor)
+        monitor.result()
+    expect(resumed.returncode == 0, "the monitor has killed the successor")
+    pair.in_sync()
+    answers(alpha, "demote", 0)
+
+
 # --- without the file, or with a wrong one ---
 
 def without_a_configuration_it_is_found_stopped_and_can_be_stopped(pair):
@@ -327,6 +348,7 @@ SCENARIOS = [
     start_waits_for_the_peer_as_long_as_it_is_told, start_can_leave_the_network_to_promote,
     a_device_in_use_is_named_and_stays, an_engine_that_is_busy_is_waited_for,
     a_hung_engine_is_killed_by_pacemakers_monitor_and_by_stop,
+    the_successor_of_a_hung_engine_gets_its_own_time,
     without_a_configuration_it_is_found_stopped_and_can_be_stopped,
     a_running_resource_is_promoted_despite_an_error_in_the_file,
     a_mistake_in_the_cluster_does_not_keep_it_from_stopping,
