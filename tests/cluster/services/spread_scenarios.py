@@ -64,6 +64,7 @@ def rebalance_moves_as_few_as_needed(it):
     before = it.places()
     it.start(it.gamma)
     it.whole()
+    it.until_safe()  # the record lists gamma before its daemon has reported that it can take over
     same(it.alpha.run("lockstep", "rebalance", "--dry-run").count("would move"), 10)
     same(it.places(), before)
     it.beta.run("lockstep", "rebalance", seconds=120)
