@@ -166,9 +166,11 @@ result<resource_state> agent::look() {
         auto now = tools_->look();
         const bool lacks_keeper = now && !now->keeper_fault.empty() && how_.what != action::monitor;
         // lockstepd may have killed the engine, whose silence does not count for its successor.
+        // But a successor that hangs too must be killed before this action runs out of time.
         if ((!now || lacks_keeper) && drbdsetup::wait_for_end(suspect, 0ms)) {
             suspect = tools_->open_engine();
-            began = asked;
+            began = std::clamp<std::chrono::milliseconds>(
+                limit_ - patience - between_attempts - time_for_attempt, began, asked);
         }
         if (may_kill_engine() &&
             (now ? lacks_keeper : elapsed() - began + between_attempts >= patience) &&

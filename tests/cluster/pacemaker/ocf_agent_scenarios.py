@@ -189,23 +189,36 @@ def a_hung_engine_is_killed_by_pacemakers_monitor_and_by_stop(pair):
         pair.in_sync()
 
 
-def the_successor_of_a_hung_engine_gets_its_own_time(pair):
-    """As if lockstepd had killed the first engine. Each is silent for 12 s, and the monitor allows 18."""
-    alpha, silence = pair.alpha, 12 * SLOWNESS
+@contextlib.contextmanager
+def hung_successor(alpha, silence):
+    """A monitor that allows 18 s finds a hung engine. After `silence` that one is killed, as by lockstepd, and its
+    successor hangs. Yields the successor's pid. The monitor must then end with a running Primary."""
     answers(alpha, "promote", 0)  # only a Primary gets a successor
     alpha.shell("kill -STOP $(pgrep -nx lockstep-engine)")
     with ThreadPoolExecutor(1) as beside:
         monitor = beside.submit(answers, alpha, "monitor", 8, crm_feature_set="3.16.1", CRM_meta_interval=10000,
                                 limit=40000)
         time.sleep(silence)
-        successor = alpha.shell(f"pkill -STOP -x drbd{KILL_ENGINE}pkill -STOP -nx lockstep-engine; pkill -CONT -x drbd\n"
-                                "pgrep -nx lockstep-engine").strip()
-        time.sleep(silence)
-        resumed = alpha.try_run("kill", "-CONT", successor)
+        yield alpha.shell(f"pkill -STOP -x drbd{KILL_ENGINE}pkill -STOP -nx lockstep-engine; pkill -CONT -x drbd\n"
+                          "pgrep -nx lockstep-engine").strip()
         monitor.result()
+
+
+def the_successor_of_a_hung_engine_gets_its_own_time(pair):
+    with hung_successor(pair.alpha, 12 * SLOWNESS) as successor:
+        time.sleep(12 * SLOWNESS)
+        resumed = pair.alpha.try_run("kill", "-CONT", successor)
     expect(resumed.returncode == 0, "the monitor has killed the successor")
     pair.in_sync()
-    answers(alpha, "demote", 0)
+    answers(pair.alpha, "demote", 0)
+
+
+def a_successor_that_hangs_too_is_killed(pair):
+    with hung_successor(pair.alpha, 12 * SLOWNESS) as successor:
+        pass
+    expect(pair.alpha.try_run("kill", "-0", successor).returncode != 0, "the successor is still there")
+    pair.in_sync()
+    answers(pair.alpha, "demote", 0)
 
 
 # --- without the file, or with a wrong one ---
@@ -348,7 +361,7 @@ SCENARIOS = [
     start_waits_for_the_peer_as_long_as_it_is_told, start_can_leave_the_network_to_promote,
     a_device_in_use_is_named_and_stays, an_engine_that_is_busy_is_waited_for,
     a_hung_engine_is_killed_by_pacemakers_monitor_and_by_stop,
-    the_successor_of_a_hung_engine_gets_its_own_time,
+    the_successor_of_a_hung_engine_gets_its_own_time, a_successor_that_hangs_too_is_killed,
     without_a_configuration_it_is_found_stopped_and_can_be_stopped,
     a_running_resource_is_promoted_despite_an_error_in_the_file,
     a_mistake_in_the_cluster_does_not_keep_it_from_stopping,
