@@ -189,24 +189,33 @@ def a_hung_engine_is_killed_by_pacemakers_monitor_and_by_stop(pair):
         pair.in_sync()
 
 
+# The length of the fault itself, so there is no event to wait for. The monitor below allows 18 s.
+SILENCE = 12 * SLOWNESS
+
+
 @contextlib.contextmanager
-def hung_successor(alpha, silence):
-    """A monitor that allows 18 s finds a hung engine. After `silence` that one is killed, as by lockstepd, and its
-    successor hangs. Yields the successor's pid. The monitor must then end with a running Primary."""
+def monitor_of_hung_primary(alpha):
+    """The monitor runs beside the block, and must end with a running Primary."""
     answers(alpha, "promote", 0)  # only a Primary gets a successor
     alpha.shell("kill -STOP $(pgrep -nx lockstep-engine)")
     with ThreadPoolExecutor(1) as beside:
         monitor = beside.submit(answers, alpha, "monitor", 8, crm_feature_set="3.16.1", CRM_meta_interval=10000,
                                 limit=40000)
-        time.sleep(silence)
-        yield alpha.shell(f"pkill -STOP -x drbd{KILL_ENGINE}pkill -STOP -nx lockstep-engine; pkill -CONT -x drbd\n"
-                          "pgrep -nx lockstep-engine").strip()
+        yield
         monitor.result()
 
 
+def replace_by_hung_engine(alpha):
+    """Kills the engine after its silence, as lockstepd does. Returns the pid of its successor."""
+    time.sleep(SILENCE)
+    return alpha.shell(f"pkill -STOP -x drbd{KILL_ENGINE}pkill -STOP -nx lockstep-engine; pkill -CONT -x drbd\n"
+                       "pgrep -nx lockstep-engine").strip()
+
+
 def the_successor_of_a_hung_engine_gets_its_own_time(pair):
-    with hung_successor(pair.alpha, 12 * SLOWNESS) as successor:
-        time.sleep(12 * SLOWNESS)
+    with monitor_of_hung_primary(pair.alpha):
+        successor = replace_by_hung_engine(pair.alpha)
+        time.sleep(SILENCE)
         resumed = pair.alpha.try_run("kill", "-CONT", successor)
     expect(resumed.returncode == 0, "the monitor has killed the successor")
     pair.in_sync()
@@ -214,8 +223,10 @@ def the_successor_of_a_hung_engine_gets_its_own_time(pair):
 
 
 def a_successor_that_hangs_too_is_killed(pair):
-    with hung_successor(pair.alpha, 12 * SLOWNESS) as successor:
-        pass
+    """The second successor starts too late to get its whole time."""
+    with monitor_of_hung_primary(pair.alpha):
+        replace_by_hung_engine(pair.alpha)
+        successor = replace_by_hung_engine(pair.alpha)
     expect(pair.alpha.try_run("kill", "-0", successor).returncode != 0, "the successor is still there")
     pair.in_sync()
     answers(pair.alpha, "demote", 0)
