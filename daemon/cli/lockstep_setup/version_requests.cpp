@@ -20,7 +20,6 @@ namespace {
 
 // It exceeds the limit of the helper on each node, whose failure says more than a time-out.
 constexpr std::chrono::seconds apply_limit{660};
-constexpr std::chrono::seconds loading_limit{60};
 
 result<nlohmann::json> ask_for_json(verb what, const std::string& argument = {}) {
     request made;
@@ -95,7 +94,11 @@ result<daemon_places> ask_for_places() {
 }
 
 result<daemon_places> ask_for_open_places() {
-    const auto deadline = std::chrono::steady_clock::now() + loading_limit;
+    return await_open_places(loading_limit);
+}
+
+result<daemon_places> await_open_places(std::chrono::seconds limit) {
+    const auto deadline = std::chrono::steady_clock::now() + limit;
     auto places = ask_for_places();
     while (places && places->is_loading && std::chrono::steady_clock::now() < deadline) {
         std::this_thread::sleep_for(std::chrono::milliseconds(100));

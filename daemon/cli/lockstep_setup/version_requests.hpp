@@ -1,6 +1,7 @@
 // What lockstepd is asked about the versions of the configuration files.
 #pragma once
 
+#include <chrono>
 #include <string>
 #include <vector>
 
@@ -28,9 +29,12 @@ struct daemon_places {
     apply::version next_version(apply::file_set files) const;
 };
 
+constexpr std::chrono::seconds loading_limit{60};
+
 result<daemon_places> ask_for_places();
-// Waits up to a minute while the daemon loads a version, and also fails with its refusal.
-result<daemon_places> ask_for_open_places();
+// These wait while the daemon loads a version, and also fail with its refusal.
+result<daemon_places> ask_for_open_places(); // for up to loading_limit
+result<daemon_places> await_open_places(std::chrono::seconds limit);
 
 // The findings of all nodes; see findings.hpp.
 result<nlohmann::json> check_version(const apply::version& what);

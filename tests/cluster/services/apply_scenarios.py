@@ -220,15 +220,16 @@ def a_command_waits_while_its_node_loads_a_version(it):
         comment(it.alpha, "loaded slowly")
         applying = Lines(it.alpha.command("lockstep", "apply", "--yes"))
         until(lambda: it.gamma.try_run("test", "-e", "/run/reached").returncode == 0, "gamma begins to load the version")
-        waiting = subprocess.Popen(it.gamma.command("lockstep", "apply", "--dry-run"), stdout=subprocess.PIPE,
-                                   stderr=subprocess.STDOUT, text=True)
+        # `change` asks the nodes as a command does that follows its change on another node.
+        waiting = [subprocess.Popen(it.gamma.command("lockstep", *words), stdout=subprocess.PIPE,
+                                    stderr=subprocess.STDOUT, text=True) for words in (["apply", "--dry-run"], ["change"])]
         with contextlib.suppress(subprocess.TimeoutExpired):
-            waiting.wait(3 * SLOWNESS)  # time for a refusal
+            waiting[0].wait(3 * SLOWNESS)  # time for a refusal
         it.gamma.shell("echo >/run/gate")
-        said = waiting.communicate(timeout=60 * SLOWNESS)[0]
+        said = "".join(each.communicate(timeout=60 * SLOWNESS)[0] for each in waiting)
     finally:
         it.gamma.run("umount", "--lazy", helper)
-    expect(waiting.returncode == 0, said)
+    expect(all(each.returncode == 0 for each in waiting) and "has not loaded" not in said, said)
     same(applying.process.wait(60 * SLOWNESS), 0)
     are_equal(it)
 

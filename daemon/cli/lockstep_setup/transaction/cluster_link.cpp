@@ -10,6 +10,7 @@
 #include "agent/daemon_client/client.hpp"
 #include "daemon/base/process/printable.hpp"
 #include "daemon/cli/change/transaction.hpp"
+#include "daemon/cli/lockstep_setup/version_requests.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/owned_fd.hpp"
 
@@ -20,6 +21,20 @@ static node_reply reply_in(const std::string& text) {
         .value_or(node_reply{.problem = cut_at_word(text, 1000), .is_too_old = true});
 }
 
+// The daemon refuses a task before any node has seen it, so a refused task may be repeated. It
+// refuses while it loads a version, which another node may apply at any moment.
+static result<answer> ask_past_loading(const request& task, std::chrono::seconds limit) {
+    constexpr int repetitions_max = 3;
+    auto said = ask(task, limit);
+    for (int each = 0; each < repetitions_max && said && said->code != 0; ++each) {
+        if (!await_open_places(std::min(limit, loading_limit))) {
+            break;
+        }
+        said = ask(task, limit);
+    }
+    return said;
+}
+
 // The daemon reads the task from this process, so that no copy of its secrets is left behind.
 result<std::map<std::string, std::string>> relay_task(const std::string& task,
                                                       std::chrono::seconds limit) {
@@ -28,7 +43,7 @@ result<std::map<std::string, std::string>> relay_task(const std::string& task,
     made.what = verb::run_task;
     made.argument = fmt::format("/proc/{}/fd/{}", ::getpid(), file.get());
     return write_whole(file.get(), made.argument, task)
-        .and_then([&] { return ask(made, limit); })
+        .and_then([&] { return ask_past_loading(made, limit); })
         .and_then([](const answer& said) {
             return said.code == 0 ? value_in<std::map<std::string, std::string>>(json_in(said.text))
                                   : fail(said.text);
