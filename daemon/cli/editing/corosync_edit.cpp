@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <set>
+#include <map>
 #include <sstream>
 #include <utility>
 
@@ -19,43 +19,88 @@ static std::string node_text(const std::string& name, std::uint32_t id,
     return text + "    }\n";
 }
 
-// Appends `added` to a section of the top level, and raises a config_version. `dropped` has the
-// paths of keys and of whole sections, such as "quorum.two_node".
-static result<std::string> edited(const std::string& text, const std::string& section,
-                                  const std::string& added, const std::set<std::string>& dropped) {
-    std::string made;
+namespace {
+
+struct outlined_line {
+    enum class kind : std::uint8_t { other, opens, closes };
+
+    std::string text;
+    std::string path; // of its key, or of the section that it opens or closes: "quorum.device"
+    kind is = kind::other;
+};
+
+} // namespace
+
+static std::vector<outlined_line> lines_of(const std::string& text) {
+    std::vector<outlined_line> all;
     std::vector<std::string> sections;
-    bool is_added = false;
     std::istringstream lines(text);
     for (std::string line; std::getline(lines, line);) {
         std::string key;
         std::istringstream(line.substr(0, line.find_first_of(":{"))) >> key;
-        const std::string path =
-            sections.empty() ? key : sections[0] + "." + (sections.size() > 1 ? sections[1] : key);
+        const std::string path = sections.empty() ? key : sections.back() + "." + key;
         if (key.starts_with('}') && !sections.empty()) {
-            if (sections == std::vector{section} && !std::exchange(is_added, true)) {
-                made += added;
-            }
+            all.push_back({line, sections.back(), outlined_line::kind::closes});
             sections.pop_back();
         } else if (!key.starts_with('#') && line.find('{') != std::string::npos) {
-            sections.push_back(key);
-        } else if (path == "totem.config_version") {
-            const std::size_t value = line.find(':') + 1;
-            line = fmt::format("{} {}", line.substr(0, value),
-                               std::strtoull(line.c_str() + value, nullptr, 10) + 1);
+            all.push_back({line, path, outlined_line::kind::opens});
+            sections.push_back(path);
+        } else {
+            all.push_back({line, path});
         }
-        made += dropped.contains(path) ? "" : line + "\n";
+    }
+    return all;
+}
+
+static bool has_path(const std::string& text, const std::string& path) {
+    return std::ranges::count(lines_of(text), path, &outlined_line::path) != 0;
+}
+
+static result<std::string> with_lines(const std::string& text, const std::string& section,
+                                      const std::string& added) {
+    std::string made;
+    bool is_added = false;
+    for (const outlined_line& each : lines_of(text)) {
+        if (each.is == outlined_line::kind::closes && each.path == section &&
+            !std::exchange(is_added, true)) {
+            made += added;
+        }
+        made += each.text + "\n";
     }
     return is_added ? result<std::string>(made) : fail("it has no " + section);
 }
 
+static std::string with_value(const std::string& line, const std::string& value) {
+    return line.substr(0, line.find(':') + 1) + " " + value + (line.ends_with('\r') ? "\r" : "");
+}
+
+// Sets the keys that exist, removes those without a value, and raises a config_version.
+static std::string with_values(const std::string& text,
+                               const std::map<std::string, std::string>& values) {
+    std::string made;
+    for (const outlined_line& each : lines_of(text)) {
+        const auto wanted = values.find(each.path);
+        if (each.path == "totem.config_version") {
+            const auto number =
+                std::strtoull(each.text.c_str() + each.text.find(':') + 1, nullptr, 10);
+            made += with_value(each.text, std::to_string(number + 1)) + "\n";
+        } else if (wanted == values.end()) {
+            made += each.text + "\n";
+        } else if (!wanted->second.empty()) {
+            made += with_value(each.text, wanted->second) + "\n";
+        }
+    }
+    return made;
+}
+
 result<std::string> with_node(const std::string& text, const std::string& name, std::uint32_t id,
                               const std::vector<std::string>& addresses, bool has_short_consensus) {
-    std::set<std::string> dropped = {"quorum.two_node", "quorum.expected_votes"};
+    std::map<std::string, std::string> dropped = {{"quorum.two_node", ""},
+                                                  {"quorum.expected_votes", ""}};
     if (has_short_consensus) {
-        dropped.insert("totem.consensus");
+        dropped["totem.consensus"] = "";
     }
-    return edited(text, "nodelist", node_text(name, id, addresses), dropped);
+    return with_lines(with_values(text, dropped), "nodelist", node_text(name, id, addresses));
 }
 
 // qnetd notices a dead node after 1.2 times `timeout`, and accepts no less than 1.25 s. corosync
@@ -63,22 +108,40 @@ result<std::string> with_node(const std::string& text, const std::string& name, 
 result<std::string> with_device(const std::string& text, const std::string& host,
                                 std::chrono::milliseconds token) {
     const auto timeout = std::clamp<std::int64_t>(2 * token.count(), 2000, 60'000);
-    return edited(text, "quorum",
-                  fmt::format(R"(    device {{
-        model: net
-        votes: 1
-        timeout: {}
-        sync_timeout: {}
-        net {{
-            host: {}
-            algorithm: ffsplit
-            tls: required
-        }}
-    }}
-)",
-                              timeout, 2 * timeout, host),
-                  {"quorum.two_node", "quorum.expected_votes", "quorum.wait_for_all",
-                   "quorum.last_man_standing", "quorum.auto_tie_breaker", "quorum.device"});
+    struct setting {
+        std::string section;
+        std::string key;
+        std::string value{}; // empty: it is a section
+        bool is_required = true;
+    };
+    const setting wanted[] = {{"quorum", "device"},
+                              {"quorum.device", "model", "net"},
+                              {"quorum.device", "votes", "1"},
+                              {"quorum.device", "timeout", std::to_string(timeout), false},
+                              {"quorum.device", "sync_timeout", std::to_string(2 * timeout), false},
+                              {"quorum.device", "net"},
+                              {"quorum.device.net", "host", host},
+                              {"quorum.device.net", "algorithm", "ffsplit"},
+                              {"quorum.device.net", "tls", "required"}};
+    std::map<std::string, std::string> values = {{"quorum.two_node", ""},
+                                                 {"quorum.expected_votes", ""},
+                                                 {"quorum.wait_for_all", ""},
+                                                 {"quorum.last_man_standing", ""},
+                                                 {"quorum.auto_tie_breaker", ""}};
+    result<std::string> made = text;
+    for (const setting& each : wanted) {
+        const std::string path = each.section + "." + each.key;
+        const std::string indent(4 * static_cast<std::size_t>(std::ranges::count(path, '.')), ' ');
+        if (made && !has_path(*made, path)) {
+            made = with_lines(*made, each.section,
+                              each.value.empty()
+                                  ? fmt::format("{0}{1} {{\n{0}}}\n", indent, each.key)
+                                  : fmt::format("{}{}: {}\n", indent, each.key, each.value));
+        } else if (each.is_required && !each.value.empty()) {
+            values[path] = each.value;
+        }
+    }
+    return made.map([&values](const std::string& whole) { return with_values(whole, values); });
 }
 
 std::optional<std::string> key_file_in(const std::string& text) {

@@ -17,7 +17,8 @@ result<std::string> with_node(const std::string& text, const std::string& name, 
                               const std::vector<std::string>& addresses,
                               bool has_short_consensus = false);
 
-// With that quorum device, in place of another one and of the options that it excludes.
+// With that quorum device, and without the options that it excludes. An earlier device keeps the
+// settings that lockstepd does not depend on, such as its time-outs and heuristics.
 result<std::string> with_device(const std::string& text, const std::string& host,
                                 std::chrono::milliseconds token);
 

@@ -65,20 +65,31 @@ private:
     const std::string& resource_;
 };
 
-std::string volume_text(const config::volume& it) {
+std::string device_text(const config::volume& it) {
+    return fmt::format("device {}minor {};",
+                       it.device && *it.device != fmt::format("/dev/drbd{}", it.minor.value_or(0))
+                           ? *it.device + " "
+                           : "",
+                       it.minor.value_or(0));
+}
+
+std::string disk_text(const config::volume& it) {
+    return it.diskless() ? "disk none;" : fmt::format(R"(disk "{}";)", it.disk.value_or(""));
+}
+
+// Empty if it has no disk.
+std::string meta_disk_text(const config::volume& it) {
     const std::string index = it.meta_index.value_or("");
-    const std::string meta_disk =
-        it.diskless()            ? ""
-        : it.internal_metadata() ? " meta-disk internal;"
-        : index.empty() || index == "flexible"
-            ? fmt::format(R"( meta-disk "{}";)", it.meta_disk.value_or(""))
-            : fmt::format(R"( meta-disk "{}"[{}];)", it.meta_disk.value_or(""), index);
-    const std::string text = fmt::format(
-        "device {}minor {}; disk {};{}",
-        it.device && *it.device != fmt::format("/dev/drbd{}", it.minor.value_or(0))
-            ? *it.device + " "
-            : "",
-        it.minor.value_or(0), it.diskless() ? "none" : '"' + it.disk.value_or("") + '"', meta_disk);
+    return it.diskless()            ? ""
+           : it.internal_metadata() ? "meta-disk internal;"
+           : index.empty() || index == "flexible"
+               ? fmt::format(R"(meta-disk "{}";)", it.meta_disk.value_or(""))
+               : fmt::format(R"(meta-disk "{}"[{}];)", it.meta_disk.value_or(""), index);
+}
+
+std::string volume_text(const config::volume& it) {
+    const std::string text = fmt::format("{} {}{}{}", device_text(it), disk_text(it),
+                                         it.diskless() ? "" : " ", meta_disk_text(it));
     return it.implicit ? text : fmt::format("volume {} {{ {} }}", it.number, text);
 }
 
@@ -98,10 +109,39 @@ std::string with_host(const std::string& text, const statement& section, const m
     if (old == nullptr || old->body == 0) {
         return with_appended(text, section, section_text(host));
     }
-    return host.is_changed ? with_replaced(text, *old, section_text(host))
-           : find(old->block, {"node-id"}) != nullptr
+    return find(old->block, {"node-id"}) != nullptr
                ? text
                : with_appended(text, *old, fmt::format("node-id {};", host.node_id));
+}
+
+// A block `disk { ... }` holds options, and is no such statement. An empty `line` removes it.
+std::string with_statement(const std::string& text, const statement& scope,
+                           const std::string& keyword, const std::string& line) {
+    const auto old = std::ranges::find_if(scope.block, [&keyword](const statement& each) {
+        return each.body == 0 &&
+               (each.words[0] == keyword || each.words[0] == "flexible-" + keyword);
+    });
+    if (old == scope.block.end()) {
+        return line.empty() ? text : with_appended(text, scope, line);
+    }
+    return line.empty() ? without(text, *old) : with_replaced(text, *old, line);
+}
+
+void write_volume(section_editor& editor, const std::string& host, const config::volume& volume) {
+    const auto write = [&](const std::string& keyword, const std::string& line) {
+        editor.apply([&](const std::string& text, const statement& section) {
+            const statement* const on = find(section.block, {"on", host});
+            const statement* const scope =
+                volume.implicit ? on : find(on->block, {"volume", std::to_string(volume.number)});
+            return scope != nullptr ? with_statement(text, *scope, keyword, line)
+                                    : with_appended(text, *on, volume_text(volume));
+        });
+    };
+    if (!volume.diskless()) {
+        write("device", device_text(volume));
+    }
+    write("disk", disk_text(volume));
+    write("meta-disk", meta_disk_text(volume));
 }
 
 } // namespace
@@ -122,6 +162,11 @@ result<std::string> with_hosts(std::string text, const std::string& resource,
         editor.apply([&each](const std::string& now, const statement& section) {
             return with_host(now, section, each);
         });
+        for (const config::volume& volume : each.volumes) {
+            if (each.is_changed) {
+                write_volume(editor, each.name, volume);
+            }
+        }
         names += fmt::format(R"( "{}")", each.name);
     }
     editor.add_option("connection-mesh", fmt::format("hosts{};", names));

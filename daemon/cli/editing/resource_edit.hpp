@@ -14,7 +14,7 @@ struct mesh_host {
     std::string node_id;
     config::socket_address address;
     std::vector<config::volume> volumes;
-    bool is_changed = false; // otherwise its section stays, and at most gets the node id
+    bool is_changed = false; // its volumes; otherwise its section at most gets the node id
 };
 
 // Makes the resource a mesh of exactly these hosts, which are connected in this order.

@@ -19,7 +19,9 @@ static std::string difference_of_file(const std::string& path, const apply::file
                                       const apply::file_set& after) {
     const auto masked_in = [&path](const apply::file_set& files) {
         const std::string bytes = files.contains(path) ? files.at(path).content : "";
-        return settings::mask_secrets(plain_text(bytes, path).value_or("[UTF-16]\n"));
+        // A value of corosync.conf ends with its line.
+        return (path.ends_with("/corosync.conf") ? settings::mask_command : settings::mask_secrets)(
+            plain_text(bytes, path).value_or("[UTF-16]\n"));
     };
     const settings::masked_text old_text = masked_in(before);
     const settings::masked_text new_text = masked_in(after);

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "daemon/cli/lockstep_setup/actions/resource_actions.hpp"
+#include "daemon/cli/lockstep_setup/version_text.hpp"
 
 namespace lockstep::daemon {
 
@@ -28,6 +29,14 @@ corosync_steps(const std::map<std::string, read_node::answer>& members, const st
         {on_nodes(nodes, text, edited),
          on_nodes(nodes, "Restore corosync.conf", earlier, change::if_offline::deferred)},
         {reload}};
+}
+
+std::string
+corosync_difference(const std::string& before,
+                    const std::function<result<std::string>(const std::string&)>& edit) {
+    const std::string path = setup_files().corosync;
+    return difference_text({{path, {.content = before}}},
+                           {{path, {.content = edit(before).value_or(before)}}});
 }
 
 } // namespace lockstep::daemon

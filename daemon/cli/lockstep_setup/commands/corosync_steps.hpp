@@ -15,4 +15,8 @@ result<std::vector<change::step>>
 corosync_steps(const std::map<std::string, read_node::answer>& members, const std::string& text,
                const std::function<result<std::string>(const std::string&)>& edit);
 
+// For a plan: what `edit` does to the file of one node.
+std::string corosync_difference(const std::string& before,
+                                const std::function<result<std::string>(const std::string&)>& edit);
+
 } // namespace lockstep::daemon

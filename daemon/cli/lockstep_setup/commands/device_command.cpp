@@ -75,6 +75,10 @@ result<change_plan> plan_device(const std::string& login, const setup::qnetd_hos
         keys.members += each.name + " " + each.address + " ";
     }
     const cluster_link link;
+    const auto edit = [&](const std::string& text) {
+        return editing::with_device(text, device.host(), conf.whole_token());
+    };
+    std::string difference;
     return survey.check_online(keys.nodes)
         .and_then([&] { return link.ask(try_device{login}, keys.nodes); })
         .and_then([&](const auto&) {
@@ -82,14 +86,12 @@ result<change_plan> plan_device(const std::string& login, const setup::qnetd_hos
         })
         .and_then([&] { return link.ask(read_node{}, keys.nodes); })
         .and_then([&](const auto& members) {
-            return corosync_steps(
-                members, "Add the device to corosync.conf", [&](const std::string& text) {
-                    return editing::with_device(text, device.host(), conf.whole_token());
-                });
+            difference = corosync_difference(members.begin()->second.corosync_conf.bytes, edit);
+            return corosync_steps(members, "Add the device to corosync.conf", edit);
         })
         .map([&](const std::vector<change::step>& new_file) {
             change_plan made = steps_for(conf, keys, device.host(), new_file);
-            made.notes = {"The services go on meanwhile."};
+            made.notes = {difference, "The services go on meanwhile."};
             made.summary = summary;
             return made;
         });

@@ -10,8 +10,8 @@
 #include "daemon/cli/lockstep_setup/actions/file_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/power_state.hpp"
 #include "daemon/cli/lockstep_setup/commands/cluster_survey.hpp"
+#include "daemon/cli/lockstep_setup/version_text.hpp"
 #include "daemon/cli/setup/interview.hpp"
-#include "daemon/config/secrets.hpp"
 
 namespace lockstep::daemon {
 
@@ -26,10 +26,8 @@ result<statements> statements_in(const std::vector<std::string>& words) {
             return fail("each node's name must be followed by its device, as one argument", {},
                         "lockstep add-fencing alpha 'fence_ipmilan ip=192.0.2.11 ...' beta '...'");
         }
-        std::string device = words[at + 1];
-        if (device == "-") {
-            std::getline(std::cin, device);
-        }
+        const std::string device =
+            words[at + 1] == "-" ? editing::read_device(std::cin) : words[at + 1];
         const auto statement = editing::fencing_statement(words[at], device);
         if (!statement) {
             return tl::unexpected(statement.error());
@@ -78,7 +76,6 @@ result<change_plan> plan_fencing(const statements& wanted, const change_options&
                 return editing::with_fencing(before, node, statement);
             });
         });
-        made.notes.push_back("    " + settings::mask_secrets(statement).text);
     }
     for (const std::string& each : nodes) {
         if (!wanted.contains(each) && survey.configured.devices.find_node(each) == nullptr &&
@@ -95,6 +92,7 @@ result<change_plan> plan_fencing(const statements& wanted, const change_options&
                 made.add(first);
                 made.add(
                     editing_step("Add to the section fencing of " + path, survey.files, files));
+                made.notes.insert(made.notes.begin(), difference_text(survey.files, files));
             }
             return made;
         });
