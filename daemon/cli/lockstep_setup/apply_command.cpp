@@ -1,10 +1,13 @@
 #include "daemon/cli/lockstep_setup/apply_command.hpp"
 
+#include <unistd.h>
+
 #include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include "daemon/base/process/printable.hpp"
+#include "daemon/cli/editing/settings_merge.hpp"
 #include "daemon/cli/lockstep_setup/actions/copy_passes.hpp"
 #include "daemon/cli/lockstep_setup/actions/file_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/node_actions.hpp"
@@ -15,7 +18,9 @@
 #include "daemon/cli/setup/interview.hpp"
 #include "daemon/cli/setup/present_status.hpp"
 #include "daemon/cli/versions/collection.hpp"
+#include "daemon/config/secrets.hpp"
 #include "kernel/base/local_time.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace lockstep::daemon {
 
@@ -91,6 +96,34 @@ std::string way_on(const apply_options& how, const daemon_places& places,
                              directory);
 }
 
+// The merge happens in memory, so that a refused one leaves the file as it was.
+result<apply::file_set> files_with_merge(const apply_options& how, const daemon_places& places) {
+    const bool is_input = how.merged_file == "-";
+    const std::string source = is_input ? "standard input" : how.merged_file;
+    const auto wanted =
+        is_input ? read_text(STDIN_FILENO, source)
+                 : read_file_unchanged(source).and_then(
+                       [&source](const std::string& bytes) { return plain_text(bytes, source); });
+    if (!wanted) {
+        return tl::unexpected(wanted.error());
+    }
+    return settings::parse_document(*wanted, source)
+        .and_then([&](const auto&) { return settings::read_source(places.settings); })
+        .and_then([&](const std::string& present) {
+            return editing::with_merged(present, *wanted, how.left_out)
+                .map_error([&places](error why) {
+                    why.where = places.settings + (why.where.empty() ? "" : ", " + why.where);
+                    return why;
+                })
+                .and_then([&](const std::string& text) {
+                    return text == present ? places.local_files()
+                                           : apply::collect_with_settings(
+                                                 {places.drbd_conf, places.settings}, text);
+                });
+        })
+        .map_error([&wanted](const error& why) { return settings::without_secrets(why, *wanted); });
+}
+
 void list_versions(const std::vector<apply::version>& history) {
     for (std::size_t at = history.size(); at-- > 0;) {
         const apply::version& each = history[at];
@@ -160,7 +193,9 @@ result<std::vector<change::step>> plan_version(const apply_options& how, apply::
 result<> apply_files(const apply_options& how, nlohmann::json& report) {
     auto places = ask_for_open_places();
     const auto files = places.and_then([&how](const daemon_places& it) {
-        return how.version != 0 ? it.files_of(how.version) : it.local_files();
+        return how.version != 0          ? it.files_of(how.version)
+               : how.merged_file.empty() ? it.local_files()
+                                         : files_with_merge(how, it);
     });
     if (!files) {
         return tl::unexpected(files.error());

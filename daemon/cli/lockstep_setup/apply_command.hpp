@@ -13,6 +13,8 @@ struct apply_options {
     std::uint64_t version = 0; // an earlier one; 0: the files of this node
     bool is_forced = false;    // in spite of the errors that the checks find
     bool may_shrink = false;
+    std::string merged_file{};           // with settings for lockstep.conf; "-": the standard input
+    std::vector<std::string> left_out{}; // of those settings: resources that do not exist yet
 };
 
 result<> apply_files(const apply_options& how, nlohmann::json& report);

@@ -94,7 +94,9 @@ void add_setup_and_join(command_list& all, const std::string& host) {
         "setup", "sets up a pair, with or without a voter, or three replicas",
         [host](const auto& how, auto& report) { return set_up(how, host, report); });
     for (const setup::question& each : setup::questions_for(wanted->given)) {
-        setup->add_option(each.option, *each.answer, each.text);
+        setup->add_option(
+            each.option, *each.answer,
+            each.text + (each.option.ends_with("-fencing") ? "; - reads a line of input" : ""));
     }
     setup->add_flag("--yes", wanted->change.is_confirmed,
                     "Asks no questions and uses the defaults");
@@ -144,6 +146,15 @@ void add_apply(command_list& all) {
         apply_files);
     made->add_option("VERSION", into->version, "applies this earlier version instead")
         ->check(check_version_number);
+    CLI::Option* const merge =
+        made->add_option("--merge", into->merged_file,
+                         "first merges this file's settings into lockstep.conf; - reads the "
+                         "standard input")
+            ->excludes("VERSION");
+    made->add_option("--except", into->left_out,
+                     "leaves out the merged settings that name this resource")
+        ->allow_extra_args(false)
+        ->needs(merge);
     made->add_flag("--force", into->is_forced, "also if the checks find errors");
     made->add_flag("--allow-shrink", into->may_shrink, "also if a device becomes smaller");
     add_yes_and_keep(made, into->change);

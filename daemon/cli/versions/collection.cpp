@@ -39,8 +39,7 @@ result<std::optional<stored_file>> read_stored_file(const std::string& path) {
     });
 }
 
-std::vector<std::string> links_files(const std::string& settings_file) {
-    const auto all = settings::read_document(settings_file).and_then(daemon::policies::read);
+static std::vector<std::string> links_files_in(const result<daemon::policies>& all) {
     std::set<std::string> files;
     std::vector<std::string> mounted;
     if (!all) {
@@ -63,12 +62,16 @@ std::vector<std::string> links_files(const std::string& settings_file) {
     return {files.begin(), files.end()};
 }
 
-result<file_set> collect(const root_files& roots) {
+std::vector<std::string> links_files(const std::string& settings_file) {
+    return links_files_in(settings::read_document(settings_file).and_then(daemon::policies::read));
+}
+
+static result<file_set> collect_with_links(const root_files& roots,
+                                           std::vector<std::string> paths) {
     config::document read;
     config::diagnostics ignored;
     (void)config::reader(read, ignored)
         .read_file(roots.drbd); // an unreadable one is reported below
-    std::vector<std::string> paths = links_files(roots.settings);
     paths.insert(paths.end(), {normal(roots.drbd), normal(roots.settings)});
     for (std::size_t at = 1; at < read.files.size(); ++at) {
         paths.push_back(normal(read.files[at]->path));
@@ -84,6 +87,21 @@ result<file_set> collect(const root_files& roots) {
         }
     }
     return all;
+}
+
+result<file_set> collect(const root_files& roots) {
+    return collect_with_links(roots, links_files(roots.settings));
+}
+
+result<file_set> collect_with_settings(const root_files& roots, const std::string& text) {
+    const auto wanted =
+        settings::parse_document(text, roots.settings).and_then(daemon::policies::read);
+    return collect_with_links(roots, links_files_in(wanted)).map([&](file_set all) {
+        if (!text.empty() || all.contains(normal(roots.settings))) {
+            all[normal(roots.settings)].content = text;
+        }
+        return all;
+    });
 }
 
 std::vector<std::string> differing_paths(const file_set& one, const file_set& other) {

@@ -21,6 +21,8 @@ result<std::optional<stored_file>> read_stored_file(const std::string& path);
 // A file with errors is collected too, but those that it would name may be missing. A drbdlinks
 // file on a replicated file system is left out.
 result<file_set> collect(const root_files& roots);
+// The same, as if lockstep.conf had this text.
+result<file_set> collect_with_settings(const root_files& roots, const std::string& text);
 std::vector<std::string> links_files(const std::string& settings_file);
 
 // The paths whose content differs, or that only one of the sets has.

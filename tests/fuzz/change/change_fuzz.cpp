@@ -7,6 +7,7 @@
 #include "daemon/cli/editing/fencing_edit.hpp"
 #include "daemon/cli/editing/outline.hpp"
 #include "daemon/cli/editing/resource_edit.hpp"
+#include "daemon/cli/editing/settings_merge.hpp"
 #include "daemon/cli/invitation/message.hpp"
 #include "daemon/cli/invitation/token.hpp"
 #include "kernel/base/check.hpp"
@@ -30,6 +31,9 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             require(editing::parse_outline(*edited).has_value());
         }
         (void)editing::with_hosts(each, "r", {{"a", "0", {}, {}}});
+        (void)editing::with_hosts(each, "r", {{"a", "0", {}, {config::volume{}}, true}});
+        (void)editing::with_merged(each, "resource r { prefer a; }", {});
+        (void)editing::with_merged("resource r { prefer a; }", each, {"a"});
         (void)editing::with_quorum(each, "r", true);
     }
     (void)editing::with_node(text, "a", 1, {"192.0.2.1"});
