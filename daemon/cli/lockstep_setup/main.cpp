@@ -6,9 +6,11 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <cstring>
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <span>
 #include <string>
 #include <sys/stat.h>
 #include <vector>
@@ -35,6 +37,7 @@
 #include "daemon/cli/lockstep_setup/this_pacemaker.hpp"
 #include "daemon/cli/lockstep_setup/this_setup.hpp"
 #include "daemon/cli/setup/certificates.hpp"
+#include "daemon/config/secrets.hpp"
 #include "daemon/fencing/settings.hpp"
 #include "kernel/base/text_file.hpp"
 #include "kernel/tls/authority.hpp"
@@ -51,6 +54,15 @@ int complain(const error& why) {
 std::string name_of_this_host() {
     std::array<char, 256> name = {};
     return ::gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
+}
+
+// Each user can read the arguments of a process, and setup may run for hours.
+void erase_secrets(std::span<char*> arguments) {
+    for (char* const each : arguments) {
+        if (!settings::mask_command(each).secrets.empty()) {
+            std::fill_n(each, std::strlen(each), '*');
+        }
+    }
 }
 
 // --- versions ---
@@ -290,6 +302,7 @@ int main(int argc, char** argv) {
     add_doctor(program, examined);
     add_conversion(program, converted);
     CLI11_PARSE(program, argc, argv);
+    erase_secrets({argv, argv + argc});
     if (chosen) {
         const result<> done = chosen();
         std::fflush(stdout);

@@ -6,6 +6,7 @@
 
 #include "daemon/cli/doctor/checks.hpp"
 #include "daemon/cli/doctor/report.hpp"
+#include "daemon/cli/editing/fencing_edit.hpp"
 #include "daemon/cli/lockstep_setup/joining/setup_invitations.hpp"
 #include "daemon/cli/lockstep_setup/setup_takeover.hpp"
 #include "daemon/cli/lockstep_setup/this_setup.hpp"
@@ -105,6 +106,12 @@ result<std::string> setup_plan_text(setup_options how, const std::string& host) 
 result<> set_up(setup_options how, const std::string& host, nlohmann::json& report) {
     if (::geteuid() != 0) {
         return fail("only root can look at disks, and set them up");
+    }
+    for (setup::member& each : how.given.nodes) {
+        if (each.fencing == "-" && (each.fencing = editing::read_device(std::cin)).empty()) {
+            return fail("the standard input lacks a line", "a fencing device given as -",
+                        "write one line for each, that of the first node first");
+        }
     }
     const change_options& wishes = how.change;
     const bool asks = !wishes.is_confirmed && !wishes.as_json && ::isatty(STDIN_FILENO) != 0;

@@ -22,8 +22,9 @@ def setup_of(first, second):
             f"{second.replication_address} --third none --token {max(TOKEN, 2000)} --yes").split()
 
 
-def set_up(site, first, second, *options):
+def set_up(site, first, second, *options, typed=""):
     setup = Lines(first.command(*setup_of(first, second), *options))
+    print(typed, file=setup.process.stdin, flush=True)
     joined = second.try_run(*invitation_for(second, setup), seconds=240)
     said = ends_well(setup)
     expect(joined.returncode == 0, joined.stdout)
@@ -189,9 +190,13 @@ def a_fencing_device_is_asked_before_it_is_trusted(site):
     refused(site.alpha, *command(good[0], good[0]), saying="have the same device", seconds=240)
     said = refused(site.alpha, *command(good[0], good[1] + ' password="top secret"'), saying="password")
     expect("top secret" not in said, said)
+    waiting = Lines(site.alpha.command(*command(good[0] + " password=hunter2", "-")))
+    until(lambda: "lockstep-setup add-fencing alpha *****" in site.alpha.run("ps", "-eww", "-o", "args"), "the password has left ps")
+    waiting.process.stdin.close()
+    same(waiting.process.wait(), 1)
     same(site.alpha.run("cat", "/etc/lockstep.conf"), before)
     with undisturbed(site):
-        site.beta.run(*command(*good), seconds=120)
+        has(site.beta.run(*command(*good), seconds=120), '+    node "alpha" { agent fence_power;')
     expect(not report_of(site.alpha, *command(*good))["changed"], "it has changed again")
     until_safe(site)
 
@@ -212,7 +217,7 @@ def setup_alone_makes_a_second_cluster_of_the_same_device_safe(site):
     first, second = site.nodes[3:]
     let_in(site, first)
     one, other = devices(site, first, second)
-    said = set_up(site, first, second, "--quorum-device", "gamma", "--first-fencing", one, "--second-fencing", other)
+    said = set_up(site, first, second, "--quorum-device", "gamma", "--first-fencing", "-", "--second-fencing", other, typed=one)
     expect("Nothing will fail over" not in said and site.switch.address not in said.split("+ lockstep add-fencing")[0], said)
     site.until_verdict("r0", r"\b(Safe|In sync):", second)
     same(site.gamma.run("corosync-qnetd-tool", "-l").count("Cluster "), 2)
