@@ -3,8 +3,11 @@
 #include <fstream>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "daemon/base/log/log.hpp"
 #include "kernel/base/program.hpp"
+#include "kernel/base/text_file.hpp"
 
 namespace lockstep::daemon {
 
@@ -40,6 +43,12 @@ installed_version find_installed_version(const daemon_settings& settings) {
         }
     }
     return {id, phase == 2};
+}
+
+result<apply::version> load_installed_version(const daemon_settings& settings) {
+    return read_file_unchanged(fmt::format("{}/versions/{:016x}", settings.state_directory,
+                                           find_installed_version(settings).id))
+        .and_then(apply::decode_version);
 }
 
 // A helper that hangs must not make the repeated requests of the other nodes pile up.

@@ -6,6 +6,7 @@
 #include <functional>
 #include <string>
 
+#include "daemon/config/version.hpp"
 #include "daemon/lockstepd/environment.hpp"
 #include "daemon/services/steps/program_slot.hpp"
 
@@ -13,6 +14,7 @@ namespace lockstep::daemon {
 
 // It completes an interrupted installation, and waits for that.
 installed_version find_installed_version(const daemon_settings& settings);
+result<apply::version> load_installed_version(const daemon_settings& settings);
 
 class apply_helper {
 public:

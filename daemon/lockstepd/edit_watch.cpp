@@ -1,5 +1,6 @@
 #include "daemon/lockstepd/edit_watch.hpp"
 
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include "daemon/lockstepd/configuration_watch.hpp"
@@ -31,12 +32,26 @@ void edit_watch::compare(std::uint64_t version) {
         }
         if (found.contains("paths")) {
             found.at("paths").get_to(paths_);
+            added_ = found.value("added", std::set<std::string>{});
         }
     });
 }
 
 std::vector<supervision::fault> edit_watch::faults() const {
-    return compared_ == env_.core.versions().settled() ? faults_ : decltype(faults_){};
+    auto all = compared_ == env_.core.versions().settled() ? faults_ : decltype(faults_){};
+    for (const auto& [name, resource] : env_.core.resources().all()) {
+        if (const resource_policy& policy = resource->terms().policy;
+            added_.contains(name) && policy.by == promotion::self && policy.services.empty()) {
+            all.push_back({"configuration", name,
+                           "lockstep.conf has lost the steps that lockstep add wrote, so nothing "
+                           "starts the service",
+                           fmt::format("Apply the version that has them (see lockstep versions); "
+                                       "if the service is meant to be gone, remove "
+                                       "/etc/lockstep/services/{}.json there",
+                                       name)});
+        }
+    }
+    return all;
 }
 
 } // namespace lockstep::daemon

@@ -1,5 +1,6 @@
 // Warns of files that differ from the version which `lockstep apply` has installed. They are
 // compared only after one of them, or one of their directories, has changed.
+// It also reports a service of `lockstep add` whose steps an edit has removed.
 #pragma once
 
 #include <optional>
@@ -26,6 +27,7 @@ private:
     std::set<std::string> paths_;
     std::string stamps_;
     std::vector<supervision::fault> faults_;
+    std::set<std::string> added_; // the resources that have a service by `lockstep add`
     background_call stamping_{env_.loop};
     apply_helper comparison_{env_, "compare"};
 };

@@ -1,6 +1,7 @@
 #include "daemon/lockstepd/node_configuration.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <sstream>
 #include <utility>
 
@@ -17,10 +18,45 @@ namespace lockstep::daemon {
 using supervision::millisecond;
 
 result<> node_configuration::read() {
-    return settings::read_source(env_.settings.policy_file).and_then([this](const auto& text) {
+    auto done = settings::read_source(env_.settings.policy_file).and_then([this](const auto& text) {
         return load(text).map_error(
             [&text](const error& why) { return settings::without_secrets(why, text); });
     });
+    if (done) {
+        file_warning_.reset();
+    }
+    return !done && !was_read_ && load_applied_version(done.error()) ? result<>{} : done;
+}
+
+// Without its daemon the node could neither take over, nor get a correct file by `lockstep apply`.
+bool node_configuration::load_applied_version(const error& of_file) {
+    std::error_code ignored; // the path is then used as it is
+    const std::string path =
+        std::filesystem::absolute(env_.settings.policy_file, ignored).lexically_normal();
+    auto applied = load_installed_version(env_.settings);
+    if (!applied || !load(applied->files[path].content)) {
+        return false;
+    }
+    log_error(fmt::format("the settings of version {} are in effect: {}", applied->number,
+                          of_file.text()));
+    // Only the place is given, because monitors show this text.
+    file_warning_ = {"configuration", "",
+                     fmt::format("lockstep.conf has an error at {}, so lockstepd has started with "
+                                 "version {}",
+                                 of_file.where, applied->number),
+                     fmt::format("Run lockstep doctor there and correct the file, or restore it by "
+                                 "lockstep apply {}",
+                                 applied->number),
+                     supervision::severity::degraded};
+    return true;
+}
+
+std::vector<supervision::fault> node_configuration::warnings() const {
+    std::vector<supervision::fault> all = warnings_;
+    if (file_warning_) {
+        all.push_back(*file_warning_);
+    }
+    return all;
 }
 
 result<> node_configuration::load(const std::string& text) {

@@ -22,7 +22,8 @@ public:
     node_configuration(const node_environment& env, fencing_service& fencing)
         : env_(env), fencing_(fencing), shutdown_order_(env.loop), address_claims_(env.loop) {}
 
-    // After an error everything is as it was. The first call may use the last valid drbd.conf.
+    // After an error everything is as it was. The first call may use the last valid drbd.conf, and
+    // the lockstep.conf of the applied version.
     result<> read();
 
     std::chrono::milliseconds score_delay() const { return score_delay_; }
@@ -30,10 +31,11 @@ public:
     const handlers::rules& handler_rules() const { return handler_rules_; }
     // The hosts of drbd.conf that corosync does not list.
     const std::vector<supervision::fault>& unknown_hosts() const { return unknown_hosts_; }
-    const std::vector<supervision::fault>& warnings() const { return warnings_; }
+    std::vector<supervision::fault> warnings() const;
 
 private:
     result<> load(const std::string& text);
+    bool load_applied_version(const error& of_file);
     std::optional<resource_terms> terms_of(const configured_resource& configured,
                                            const resource_policy& policy, bool dropped);
     void look_for_mistakes(const std::string& text);
@@ -48,6 +50,7 @@ private:
     shutdown_order shutdown_order_;
     apply_helper lint_{env_, "lint"};
     std::vector<supervision::fault> warnings_;
+    std::optional<supervision::fault> file_warning_; // while the applied version stands in for it
     services::address_claims address_claims_;
     bool was_read_ = false;
     std::chrono::milliseconds score_delay_{};

@@ -1,6 +1,7 @@
 #include "daemon/cli/lockstep_setup/installed_version.hpp"
 
 #include <algorithm>
+#include <filesystem>
 #include <set>
 #include <span>
 
@@ -57,20 +58,38 @@ result<std::string> complete_version(const apply::version_store& store, std::uin
                : "";
 }
 
+constexpr const char* manifest_directory = "/etc/lockstep/services";
+
+// The resources to which `lockstep add` has given a service, and that were not retired since.
+static std::set<std::string> resources_with_manifest() {
+    std::set<std::string> all;
+    std::error_code ignored; // the directory is created with the first manifest
+    for (const auto& each : std::filesystem::directory_iterator(manifest_directory, ignored)) {
+        all.insert(each.path().stem());
+    }
+    return all;
+}
+
 std::string compare_with_installed(const apply::version_store& store,
                                    const apply::root_files& roots,
                                    const std::string& state_directory) {
     const auto installed = store.load(store.load_progress().id).value_or(apply::version{});
     const auto present = apply::collect(roots).value_or(apply::file_set{});
-    std::set<std::string> paths = {roots.settings, journal_file(state_directory)};
+    std::set<std::string> paths = {roots.settings, journal_file(state_directory),
+                                   manifest_directory};
     for (const apply::file_set* const files : {&present, &installed.files}) {
         for (const auto& [path, file] : *files) {
             paths.insert({path, path.substr(0, path.rfind('/') + 1)});
         }
     }
     nlohmann::json found = {{"paths", paths}};
+    const change::journal it = load_journal(state_directory);
+    // While add or retire runs, a manifest may exist without its steps.
+    if (!it.is_open() || it.command == "apply") {
+        found["added"] = resources_with_manifest();
+    }
     // A change that makes progress is no reason to notify anybody.
-    if (const change::journal it = load_journal(state_directory); !it.obstacle.empty()) {
+    if (!it.obstacle.empty()) {
         const error why = unfinished(it);
         found["text"] = cut_at_word(printable_line(why.what), 400);
         found["remedy"] = "See lockstep change: " + why.remedy;
