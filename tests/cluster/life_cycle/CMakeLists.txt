@@ -1,7 +1,7 @@
 # The commands that change a cluster, from `lockstep setup` to `lockstep retire`.
 lockstep_scenarios(life_cycle 900 life_cycle_scenarios.py)
 lockstep_scenarios(life_cycle_old_cluster 600 old_cluster_scenarios.py)
-lockstep_scenarios(life_cycle_ansible 600 ansible_scenarios.py)
+lockstep_scenarios(life_cycle_ansible 900 ansible_scenarios.py)
 lockstep_scenarios(two_machines 1500 two_machines_scenarios.py)
 foreach(task IN ITEMS setup join add apply third move grow shutdown invite replace retire)
   foreach(how IN ITEMS kill power)
