@@ -1,5 +1,7 @@
 #include "agent/monitoring/page_state.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
@@ -11,6 +13,39 @@ namespace lockstep::monitoring {
 namespace {
 
 using json = nlohmann::json;
+
+// A text of the status names a step or a part, and then quotes a program behind a colon. The page
+// needs no login, and no mask finds every secret, so the page ends each text at that colon.
+void leave_out_output(std::string& text, std::size_t from = 0) {
+    text.resize(std::min(text.find(": ", from), text.size()));
+}
+
+// TIME r0 moved from alpha to beta: CAUSE (takeover ...)
+void leave_out_output_of_failover(std::string& line) {
+    const std::size_t times = std::min(line.rfind(" (takeover "), line.size());
+    std::string head = line.substr(0, times);
+    leave_out_output(head, head.find(": ") + 1);
+    line.replace(0, times, head);
+}
+
+status::daemon_answer for_anybody(status::daemon_answer said) {
+    if (!said.status) {
+        return said;
+    }
+    std::ranges::for_each(said.status->history, leave_out_output_of_failover);
+    for (auto* const list : {&said.status->faults, &said.status->warnings}) {
+        for (auto& each : *list) {
+            leave_out_output(each.text);
+        }
+    }
+    for (auto& resource : said.status->resources) {
+        for (auto& each : resource.replicas) {
+            leave_out_output(each.trouble);
+            leave_out_output(each.unexamined);
+        }
+    }
+    return said;
+}
 
 json volume_for_page(const control::snapshot& resource,
                      const control::connection_snapshot& connection,
@@ -103,10 +138,11 @@ json cluster_for_page(const status::cluster_status& cluster,
 } // namespace
 
 std::string page_state(const drbdmon::scene& now) {
-    auto verdicts = status::verdicts_of(now.daemon, now.resources, now.silent);
+    const status::daemon_answer daemon = for_anybody(now.daemon);
+    auto verdicts = status::verdicts_of(daemon, now.resources, now.silent);
     json all = {{"node", now.node}, {"time", now.time}, {"changes", now.changes}};
-    if (now.daemon.status) {
-        all["cluster"] = cluster_for_page(*now.daemon.status, verdicts);
+    if (daemon.status) {
+        all["cluster"] = cluster_for_page(*daemon.status, verdicts);
     }
     json& resources = all["resources"] = json::array();
     for (const control::snapshot& each : now.resources) {

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "daemon/base/process/printable.hpp"
+#include "daemon/config/secrets.hpp"
 
 namespace lockstep::fencing {
 
@@ -18,6 +19,7 @@ constexpr std::size_t complaint_max = 500;
 } // namespace
 
 std::string one_line(std::string text) {
+    text = settings::mask_command(text).text;
     text.erase(text.find_last_not_of('\n') + 1);
     std::replace(text.begin(), text.end(), '\n', ' ');
     return daemon::cut_at_word(text, complaint_max);

@@ -1,5 +1,5 @@
 lockstep_room(daemon/services/rehearsal
   SOURCES record.cpp
-  DEPENDS kernel/base
+  DEPENDS kernel/base daemon/config
   LIBRARIES nlohmann_json::nlohmann_json
   PRIVATE fmt::fmt)

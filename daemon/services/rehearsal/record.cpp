@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <sstream>
 
+#include "daemon/config/secrets.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/text_file.hpp"
 
@@ -46,6 +47,15 @@ std::size_t rank_as_cause(std::string line) {
                : static_cast<std::size_t>(found - words.begin());
 }
 
+records without_passwords(records all) {
+    for (auto& [name, its] : all) {
+        for (std::string* const each : {&its.last.problem, &its.last.log, &its.obstacle}) {
+            *each = settings::mask_command(*each).text;
+        }
+    }
+    return all;
+}
+
 } // namespace
 
 std::string outcome::cause() const {
@@ -76,7 +86,8 @@ result<records> decode_records(std::string_view text) try {
         return depth < 8;
     };
     return text.size() <= records_bytes_max
-               ? result<records>(nlohmann::json::parse(text, is_shallow).get<records>())
+               ? result<records>(
+                     without_passwords(nlohmann::json::parse(text, is_shallow).get<records>()))
                : fail("the results of rehearsals take more than 16 MiB");
 } catch (const nlohmann::json::exception&) {
     return fail("these are no results of rehearsals");

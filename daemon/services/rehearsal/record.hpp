@@ -57,6 +57,7 @@ constexpr std::size_t log_bytes_max = std::size_t{16} << 10U;
 constexpr std::size_t records_bytes_max = std::size_t{16} << 20U;
 
 std::string encode(const records& all);
+// It masks the passwords in what the services have printed, whichever release has stored that.
 result<records> decode_records(std::string_view text);
 
 // A damaged file gives a record with an obstacle.

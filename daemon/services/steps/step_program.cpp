@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "daemon/base/process/shell.hpp"
+#include "daemon/config/secrets.hpp"
 
 namespace lockstep::services {
 
@@ -131,18 +132,19 @@ kind end_for(const service_step& step, verb what, int code) {
 }
 
 // Agents mark the line that is for people; systemctl and others print it where results belong.
+// The result goes to the log and to all nodes, so it is masked here.
 std::string said_by(const program_slot::program_end& end) {
     constexpr std::string_view mark = "ocf-exit-reason:";
     daemon::child_end how = end.how;
     const std::size_t at = how.complaint.rfind(mark);
     if (at != std::string::npos) {
         const std::string marked = how.complaint.substr(at + mark.size());
-        return marked.substr(0, marked.find('\n'));
+        return settings::mask_command(marked.substr(0, marked.find('\n'))).text;
     }
     if (how.complaint.empty()) {
         how.complaint = end.printed.substr(0, end.printed.find('\n'));
     }
-    return how.text();
+    return settings::mask_command(how.text()).text;
 }
 
 std::string missing_agent(const agent_step& agent) {

@@ -11,6 +11,7 @@ import sys
 from harness.checks import ended, expect, has, refused, same, until
 from harness.corosync import Lines
 from harness.life_cycle import ADD, new_site
+from harness.matrix.monitors import GET
 from harness.runner import main, run_scenarios
 from harness.servers import SERVICE_ADDRESS
 
@@ -117,6 +118,18 @@ def one_that_cannot_run_is_no_failure(site):
     site.beta.run("mv", "/root/systemd-nspawn", "/usr/bin")
 
 
+def a_password_in_its_output_goes_nowhere(site):
+    site.beta.write("/etc/complaint", "error: cannot connect to postgres://app:hunter2@db/shop\n")
+    ended(rehearse(site.gamma, "--check", "cat /etc/complaint; cat /etc/complaint >&2; false"), 1, "postgres://***@db/shop")
+    site.until_verdict("db", "a rehearsal has failed at the check: .*cannot connect", site.gamma)
+    site.gamma.run("systemctl", "start", "lockstep-exporter")
+    page = until(lambda: site.gamma.try_run("bash", "-c", GET).stdout.partition("{")[2], "the page")
+    expect("a rehearsal has failed at the check" in page and "cannot connect" not in page, page)
+    report = site.gamma.shell("lockstep report /tmp/report.tar.gz && tar -xOf /tmp/report.tar.gz")
+    expect("hunter2" not in report + site.beta.run("journalctl"), "the report or the journal has the password")
+    ended(rehearse(site.gamma), 0, "has passed")
+
+
 def a_scheduled_failure_is_notified_and_outlasts_the_daemon(site):
     site.beta.run("touch", "/etc/drifted")
     edit(site, r's|rehearse weekly;|rehearse 10 { check "! ls /etc/drifted"; }|; $a handlers { notify command "cat >>' + MAIL + '"; }')
@@ -167,7 +180,8 @@ def run():
     with new_site("harmless", sys.argv[1]) as site:
         failed = run_scenarios([
             the_service_is_added, it_changes_nothing_and_no_packet_leaves, it_has_limits_and_runs_alone, a_kill_at_each_step_leaves_nothing,
-            one_that_cannot_run_is_no_failure, a_scheduled_failure_is_notified_and_outlasts_the_daemon,
+            one_that_cannot_run_is_no_failure, a_password_in_its_output_goes_nowhere,
+            a_scheduled_failure_is_notified_and_outlasts_the_daemon,
             related_resources_start_together_and_as_far_as_is_safe, a_failover_ends_it_and_the_running_service_ends_a_failure],
             site, is_story=True)
         if failed:

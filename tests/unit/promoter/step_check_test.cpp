@@ -4,6 +4,7 @@
 #include <string>
 
 #include "daemon/services/steps/pacemaker_steps.hpp"
+#include "daemon/services/steps/step_program.hpp"
 #include "unit/cmocka.hpp"
 
 namespace {
@@ -82,6 +83,15 @@ void pacemakers_resources_are_checked_alike(void**) {
     contains(of({{"l", "lsb:no_such"}}), "no program /etc/init.d/no_such");
 }
 
+void a_password_in_the_output_of_a_step_is_masked(void**) {
+    const service_step step{.what = command_step{"a", "b", "c"}};
+    for (const std::string mark : {"", "ocf-exit-reason:"}) {
+        program_slot::program_end end;
+        end.how = {.exit_code = 1, .complaint = mark + "no postgres://app:hunter2@db/shop\n"};
+        contains(end_of(step, verb::start, end).reason, "no postgres://***@db/shop");
+    }
+}
+
 } // namespace
 
 int main() {
@@ -90,6 +100,7 @@ int main() {
         cmocka_unit_test(what_lies_on_the_replicated_file_system_is_not_missed),
         cmocka_unit_test(a_slow_check_is_not_a_missing_installation),
         cmocka_unit_test(pacemakers_resources_are_checked_alike),
+        cmocka_unit_test(a_password_in_the_output_of_a_step_is_masked),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
 }

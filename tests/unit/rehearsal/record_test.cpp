@@ -33,6 +33,14 @@ void the_cause_is_the_likeliest_line_of_the_log(void**) {
     assert_string_equal(silent.cause().c_str(), "it did not start");
 }
 
+void a_stored_password_is_masked(void**) {
+    const auto read = decode_records(R"({"r0": {"last": {"problem": "exit code 1: token=hunter2",
+        "log": "error: cannot connect to postgres://app:hunter2@db/shop"}}})");
+    assert_string_equal(
+        read->at("r0").last.cause().c_str(),
+        "exit code 1: token=***; its log says: error: cannot connect to postgres://***@db/shop");
+}
+
 void results_of_another_shape_or_size_are_refused(void**) {
     assert_false(decode_records(R"({"r0": {"attempt_ms": "now"}})").has_value());
     assert_false(decode_records("{}" + std::string(records_bytes_max, ' ')).has_value());
@@ -46,6 +54,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(only_a_pass_waits_for_the_whole_interval),
         cmocka_unit_test(the_cause_is_the_likeliest_line_of_the_log),
+        cmocka_unit_test(a_stored_password_is_masked),
         cmocka_unit_test(results_of_another_shape_or_size_are_refused),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdlib>
 #include <filesystem>
@@ -84,6 +85,25 @@ std::string without_any(std::string text, const std::vector<std::string>& secret
     return text;
 }
 
+void mask_strings(nlohmann::json& value) {
+    if (value.is_string()) {
+        value = settings::mask_command(value.get<std::string>()).text;
+    } else if (value.is_structured()) {
+        std::for_each(value.begin(), value.end(), mask_strings);
+    }
+}
+
+// A status may still quote what an earlier release has stored or sent. A mask lasts to the end of
+// its line, which would break JSON.
+std::string masked_output(const std::string& text) {
+    auto value = nlohmann::json::parse(text, nullptr, false);
+    if (!value.is_structured()) {
+        return settings::mask_command(text).text;
+    }
+    mask_strings(value);
+    return value.dump(2, ' ', false, nlohmann::json::error_handler_t::replace) + "\n";
+}
+
 result<> add_node_part(const std::string& directory, const std::string& node, bool is_here) {
     for (const auto& [part, command] : report_commands()) {
         const auto text =
@@ -140,7 +160,7 @@ result<std::string> read_report::run(const apply_here_options& how) const {
                            {},
                            std::chrono::seconds(30)})
                    .output;
-        text = part.ends_with(".log") ? settings::mask_command(text).text : text;
+        text = masked_output(text);
     }
     text = printable(without_any(text, known_secrets(files, how)));
     return text.size() > part_bytes_max
