@@ -124,6 +124,7 @@ public:
                     {fmt::format("the name of this step '{}' has a control character", each.name()),
                      each.where, "remove that character"});
             }
+            check_mount(each, step);
             for (const statement& option : each.block) {
                 check_spelling(option, step, services::step_options());
                 check_single(option, step);
@@ -149,6 +150,19 @@ private:
         return !wrong;
     }
 
+    // A blank in the directory moves the type to the place of the options.
+    void check_mount(const statement& of, const std::string& step) {
+        constexpr std::string_view types[] = {"ext2", "ext3", "ext4",  "xfs",  "btrfs", "f2fs",
+                                              "jfs",  "gfs2", "ocfs2", "vfat", "auto"};
+        if (of.name() == "mount" && of.words.size() > 3 && !is_among(of.words[3], types) &&
+            (is_among(of.words.back(), types) || of.words[3].find('/') != std::string::npos)) {
+            add(mistake_kind::split_path, step,
+                {fmt::format("this 'mount' takes '{}' for the type of the file system",
+                             shown(of.words[3])),
+                 of.where, "put a directory with a blank in double quotes"});
+        }
+    }
+
     // Only the last such statement of a scope has an effect.
     void check_single(const statement& of, const std::string& scope) {
         const statement* const earlier = std::exchange(last_[scope + "/" + of.name()], &of);
@@ -156,6 +170,7 @@ private:
             note_replaced(*earlier, of, scope,
                           of.has_block                          ? "merge the two blocks"
                           : is_named(of, {"prefer", "exclude"}) ? "list all nodes in one statement"
+                          : is_named(of, {"check"})             ? "join the two commands by &&"
                                                                 : "remove one of the two");
         }
     }
@@ -183,12 +198,21 @@ private:
             }
             if (each.name() == "services") {
                 check_services(each, fmt::format("{}/services {}", scope, ++blocks_[scope]));
+            } else if (each.name() == "rehearse") {
+                check_rehearsal(each, scope + "/rehearse");
             } else if (is_spelled_well && is_named(each, {"prefer", "exclude"})) {
                 check_nodes(each, scope);
             }
         }
         if (section.name() == "resource") {
             check_exclusions(scope);
+        }
+    }
+
+    void check_rehearsal(const statement& of, const std::string& scope) {
+        for (const statement& option : of.block) {
+            check_spelling(option, scope);
+            check_single(option, scope);
         }
     }
 

@@ -29,6 +29,7 @@ enum class mistake_kind : std::uint8_t {
     lost_exclusion,
     unknown_parameter,
     no_sendmail,
+    split_path,
 };
 
 struct mistake {

@@ -41,6 +41,7 @@ void a_statement_that_replaces_another_is_named(void**) {
     finds(in_services("restarts 1; unit a; restarts 2;"), "this 'restarts' replaces");
     finds(in_services("command a { start a; start b; stop c; monitor d; }"), "this 'start'");
     finds(in_services("ocf lockstep:service { units a; units b; }"), "this 'units' replaces");
+    finds("resource a { rehearse weekly { check a; check b; } }", "join the two commands by &&");
     finds("handlers { notify mail root; notify log; }", "this 'notify' replaces");
     finds("handlers { limit 5; } common { handlers { limit 6; } }", "this 'limit' replaces");
     finds("handlers { split-brain { then demote; } split-brain { then nothing; } }", "this 'then'");
@@ -72,6 +73,7 @@ void each_name_is_checked(void**) {
 void quotes_and_hidden_characters_are_named(void**) {
     finds("fencing { node beta { agent fence_x; password 'hunter2'; } }", "single quotes");
     finds(in_services("command \"a\x1b[2J\" { start a; stop b; monitor c; }"), "control character");
+    finds(in_services("mount /dev/drbd0 /srv/my data ext4;"), "takes 'data' for the type");
     finds("# a comment\rcommon { promotion self; }\r\n", "f:1: a carriage return");
     finds("handlers { notify mail root; }", "no program sendmail", false);
 }
