@@ -346,8 +346,12 @@ bool names_a_secret(std::string_view name) {
                                          "token", "community", "credential", "-key-", "apikey",
                                          "-auth-", "authorization", "-bearer-", "-kg-"},
                                has) &&
-           std::ranges::none_of(word_list{"file-", "-script-", "-path-", "-dir-", "-url-", "-user-",
-                                          "-type-", "-prot-", "-method-", "-stdin-", "bypass-"},
+           std::ranges::none_of(word_list{"file-",        "-script-",   "-path-",   "-dir-",
+                                          "-url-",        "-user-",     "-type-",   "-prot-",
+                                          "-method-",     "-stdin-",    "bypass-",  "lifetime-",
+                                          "timeout-",     "-ttl-",      "-age-",    "-expiry-",
+                                          "-expiration-", "-interval-", "-length-", "-size-",
+                                          "-seconds-"},
                                 ends_with);
 }
 

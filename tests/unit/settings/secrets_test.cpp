@@ -70,6 +70,7 @@ void other_edits_stay_visible(void**) {
              R"(check "curl -fsS http://127.0.0.1:8080/users/a@b ssh://git@host/a";)",
              R"(check "mariadb-admin ping && mkdir -p /run/a";)",
              R"(# node a { password "..."; } })",
+             "token_lifetime = 3600; password_min_length 8; auth_timeout=5;",
          }) {
         assert_string_equal(mask_secrets(plain).text.c_str(), plain);
         assert_false(has_secret(plain));
