@@ -5,6 +5,7 @@ install(DIRECTORY corosync monitoring pacemaker DESTINATION ${CMAKE_INSTALL_DOCD
         USE_SOURCE_PERMISSIONS)
 
 install(DIRECTORY ansible recipes DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep)
+install(DIRECTORY DESTINATION /etc/lockstep/recipes) # for the administrator's own
 install(FILES not-rehearsed DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep)
 install(DIRECTORY recipe-helpers/ DESTINATION lib/lockstep/recipes USE_SOURCE_PERMISSIONS)
 install(DIRECTORY systemd/ DESTINATION lib/systemd/system)

@@ -63,6 +63,8 @@ drbdadm sh-nop >/dev/null 2>&1 || :
 %license COPYING
 %doc %{_datadir}/doc/lockstep
 %dir %{_sysconfdir}/drbd.d
+%dir %{_sysconfdir}/lockstep
+%dir %{_sysconfdir}/lockstep/recipes
 %config(noreplace) %{_sysconfdir}/drbd.conf
 %config(noreplace) %{_sysconfdir}/drbd.d/global_common.conf
 %config(noreplace) %{_sysconfdir}/drbdlinks.conf
