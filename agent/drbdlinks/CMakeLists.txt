@@ -1,6 +1,7 @@
 lockstep_room(agent/drbdlinks
-  SOURCES calls.cpp carry_out.cpp change.cpp command_line.cpp commands.cpp configuration.cpp
-          console.cpp files.cpp holders.cpp initialize.cpp look.cpp meta_data.cpp plan.cpp run_program.cpp
+  SOURCES busy_mount.cpp calls.cpp carry_out.cpp change.cpp command_line.cpp commands.cpp configuration.cpp
+          console.cpp edits.cpp entries.cpp files.cpp holders.cpp initialize.cpp local_files.cpp look.cpp
+          meta_data.cpp plan.cpp run_program.cpp
           selinux_context.cpp services.cpp status.cpp step.cpp
   DEPENDS kernel/base agent/config
   PRIVATE fmt::fmt)

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "agent/drbdlinks/busy_mount.hpp"
 #include "agent/drbdlinks/carry_out.hpp"
 #include "agent/drbdlinks/files.hpp"
 #include "agent/drbdlinks/holders.hpp"
@@ -106,6 +107,44 @@ void save_for_boot(const std::string& file, const configuration& of, const conso
     }
 }
 
+result<> take_down(const link& of, const invocation& how, const console& to, const witness& tell) {
+    const auto seen = look(of, how.suffix, false);
+    if (!seen) {
+        return tl::unexpected(seen.error());
+    }
+    const std::string warning = warning_of_stop(of, how.suffix, *seen);
+    return plan_stop(of, how.suffix, *seen)
+        .and_then([&](const std::vector<step>& steps) {
+            if (steps.empty() && warning.empty()) {
+                to.remark(1, fmt::format("{} is down", of.source));
+            }
+            return carry_out(steps, tell);
+        })
+        .map([&] {
+            if (!warning.empty()) {
+                to.warn(warning);
+            }
+        });
+}
+
+result<> stop_link(const link& of, const invocation& how, const console& to, const witness& tell) {
+    remove_moved_mounts(of);
+    action last = action::label;
+    result<> done = take_down(of, how, to, [&](const step& next) {
+        last = next.what;
+        tell(next);
+    });
+    if (done || last != action::unbind) {
+        return done;
+    }
+    return move_busy_mount(of).and_then([&](const std::string& place) {
+        to.warn(fmt::format("{0} is in use, so its mount has moved to {1}. Unmount that together "
+                            "with the file system; fuser -vm {1} lists the processes",
+                            of.source, place));
+        return take_down(of, how, to, tell);
+    });
+}
+
 } // namespace
 
 int start(const invocation& how, const configuration& of, const console& to) {
@@ -125,6 +164,7 @@ int start(const invocation& how, const configuration& of, const console& to) {
         steps->begin(), steps->end(), [](const step& each) { return each.what != action::label; });
     const std::vector<step> changes(steps->begin(), labels);
     save_for_boot(how.file, of, to);
+    std::ranges::for_each(of.links, remove_moved_mounts);
     const witness tell = [&](const step& next) { to.remark(2, next.text()); };
     if (const auto done = carry_out_or_undo(changes, tell); !done) {
         return to.complain(done.error());
@@ -146,26 +186,12 @@ int stop(const invocation& how, const configuration& of, const console& to) {
     bool changed = false;
     int worst = 0;
     for (auto next = of.links.rbegin(); next != of.links.rend(); ++next) {
-        const link& each = *next;
-        std::string warning;
-        const auto done = look(each, how.suffix, false)
-                              .and_then([&](const view& seen) {
-                                  warning = warning_of_stop(each, how.suffix, seen);
-                                  return plan_stop(each, how.suffix, seen);
-                              })
-                              .and_then([&](const std::vector<step>& steps) {
-                                  if (steps.empty() && warning.empty()) {
-                                      to.remark(1, fmt::format("{} is down", each.source));
-                                  }
-                                  return carry_out(steps, [&](const step& one) {
-                                      to.remark(2, one.text());
-                                      changed = true;
-                                  });
-                              });
+        const auto done = stop_link(*next, how, to, [&](const step& one) {
+            to.remark(2, one.text());
+            changed = true;
+        });
         if (!done) {
             worst = std::max(worst, to.complain(done.error()));
-        } else if (!warning.empty()) {
-            to.warn(warning);
         }
     }
     if (changed) {

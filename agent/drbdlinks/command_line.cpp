@@ -22,7 +22,7 @@ struct verb_info {
     verb what;
     const char* help;
 };
-constexpr std::array<verb_info, 11> verbs = {{
+constexpr std::array<verb_info, 12> verbs = {{
     {"start", verb::start, "create the links"},
     {"stop", verb::stop, "remove the links and restore the original files"},
     {"auto", verb::automatic, "start if the mountpoint is mounted, else stop"},
@@ -32,6 +32,7 @@ constexpr std::array<verb_info, 11> verbs = {{
     {"checklinks", verb::checklinks, "name the destinations that do not exist"},
     {"initialize_shared_storage", verb::initialize,
      "copy the local files to the link destinations"},
+    {"hide_local_files", verb::hide, "rename this node's stale copies, so that no job finds them"},
     {"clean", verb::clean, "stop for all configurations that are not mounted; for the boot"},
     {"validate-all", verb::validate, "read the configuration and check it"},
     {"meta-data", verb::meta_data, "print the OCF meta-data for a cluster manager"},

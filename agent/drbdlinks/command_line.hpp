@@ -17,6 +17,7 @@ enum class verb : std::uint8_t {
     list,
     checklinks,
     initialize,
+    hide,
     clean,
     validate,
     meta_data,

@@ -10,8 +10,10 @@
 #include "agent/drbdlinks/command_line.hpp"
 #include "agent/drbdlinks/configuration.hpp"
 #include "agent/drbdlinks/console.hpp"
+#include "agent/drbdlinks/edits.hpp"
 #include "agent/drbdlinks/files.hpp"
 #include "agent/drbdlinks/initialize.hpp"
+#include "agent/drbdlinks/local_files.hpp"
 #include "agent/drbdlinks/look.hpp"
 #include "agent/drbdlinks/meta_data.hpp"
 #include "agent/drbdlinks/status.hpp"
@@ -60,6 +62,10 @@ int status(const invocation& how, const configuration& of, const console& to) {
 
 // Says nothing, unless a cluster manager has to recover.
 int monitor(const invocation& how, const configuration& of, const console& to) {
+    if (has_edits(how, of)) {
+        const owned_fd lock = lock_configuration(how.file);
+        keep_edits(how, of, to);
+    }
     const finding found = find_state(how, of);
     if (found.state != links_state::degraded) {
         return found.state == links_state::up ? 0 : code_monitor_stopped;
@@ -117,6 +123,7 @@ int complain_of_mountpoint(verb what, const std::string& file, const console& to
 }
 
 int start_or_stop(bool starts, const invocation& how, const configuration& of, const console& to) {
+    keep_edits(how, of, to);
     const int code = starts ? start(how, of, to) : stop(how, of, to);
     if (code == 0) {
         starts ? remember_started(how.file) : forget_started(how.file);
@@ -129,7 +136,8 @@ int carry_out(const invocation& how, const configuration& of, const console& to)
         return complain_of_mountpoint(how.what, how.file, to);
     }
     const bool changes = how.what == verb::start || how.what == verb::stop ||
-                         how.what == verb::automatic || how.what == verb::initialize;
+                         how.what == verb::automatic || how.what == verb::initialize ||
+                         how.what == verb::hide;
     const owned_fd lock = changes ? lock_configuration(how.file) : owned_fd();
     switch (how.what) {
     case verb::start:
@@ -153,6 +161,8 @@ int carry_out(const invocation& how, const configuration& of, const console& to)
         return checklinks(of, to);
     case verb::initialize:
         return initialize_shared_storage(how, of, to);
+    case verb::hide:
+        return hide_local_files(how, of, to);
     case verb::validate:
         return validate(of, to);
     case verb::clean:

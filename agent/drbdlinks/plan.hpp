@@ -15,7 +15,8 @@
 //
 // "link" is for bind mounts: make a place, mount. "bring back" is for a mark: remove it.
 // A stop must not fail for something foreign, which endangers no data: cluster managers would fence
-// the node. Only a foreign mount cannot be set aside, and stays.
+// the node. Only a foreign mount cannot be set aside, and stays. A file that an edit has put in
+// place of a running link is dealt with before the plan; see edits.hpp.
 #pragma once
 
 #include <cstdint>

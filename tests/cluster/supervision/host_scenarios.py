@@ -192,7 +192,7 @@ def a_full_run_is_reported_and_does_not_prevent_a_takeover(it, client):
 
 
 @scenario("pair")
-def a_replaced_link_is_set_aside_and_the_service_stays(it, client):
+def an_edit_of_a_linked_file_is_kept_and_restarts_nothing(it, client):
     for node in it.replicas:
         node.write("/etc/app.conf", "local\n")
         node.write("/etc/app.links", "mountpoint('/srv')\nlink('/etc/app.conf', '/srv/app.conf')\n")
@@ -203,8 +203,9 @@ def a_replaced_link_is_set_aside_and_the_service_stays(it, client):
     it.alpha.run("lockstep", "evict", "r0")
     served_by(client, it.beta)
     it.beta.run("sed", "-i", "s/1/2/", "/etc/app.conf")
-    until(lambda: it.beta.try_run("cat", "/etc/app.conf", "/etc/app.conf.drbdlinks-replaced").stdout == "1\n2\n",
-          "the link is restored, and the edited file is kept")
+    until(lambda: it.beta.shell("readlink /etc/app.conf; cat /srv/app.conf") == "/srv/app.conf\n2\n",
+          "the link is restored, and leads to the edited file")
+    expect(" failed: " not in it.beta.read_file(DAEMON_LOG), "a step has failed")
     served_by(client, it.beta)
     it.until_redundant()
 

@@ -205,12 +205,84 @@ def check_bind_mounts(b):
             and up == (True, "shared", "shared", False, OK) and lost.returncode == 1
             and tree() == before, start, up, lost, mended, stop, differences(before, tree()))
     b.run("start")
-    with open(f"{HTTPD}/conf", encoding="utf-8"):
+    subprocess.run(["mount", "--make-shared", PLACE], check=True)  # as under systemd
+    moved = f"{PLACE}/etc/.httpd.drbdlinks-busy"
+    with open(f"{HTTPD}/conf", encoding="utf-8"), open(PGSQL, encoding="utf-8"):
         busy = b.run("stop")
-    b.check("a mount in use is named, and the others go", busy.returncode == 1
-            and f"fuser -vm {HTTPD}" in busy.stderr and read(PGSQL) == "local", busy)
+        b.check("mounts in use do not fail the stop, and stay in the mount table under another name",
+                busy.returncode == 0 and f"fuser -vm {moved}" in busy.stderr and moved in surroundings.mounts().values()
+                and read(f"{HTTPD}/conf") == read(PGSQL) == "local", busy)
+        again = [b.run(verb).returncode for verb in ("monitor", "start", "monitor", "stop")]
+        b.check("the links start and stop beside them", again == [7, 0, 0, 0] and read(f"{moved}/conf") == "shared", again)
     done = b.run("stop")
-    b.check("the next stop does the rest", done.returncode == 0 and tree() == before, done)
+    subprocess.run(["mount", "--make-private", PLACE], check=True)
+    b.check("the next stop removes them", done.returncode == 0 and tree() == before, done, differences(before, tree()))
+
+
+def check_edits(b):
+    b.prepare()
+    shared = f"{SHARED}{PGSQL}"
+    os.chown(shared, 12, 34)
+    os.chmod(shared, 0o640)
+    b.run("start")
+    subprocess.run(["sed", "-i", "s/shared/edited/", PGSQL], check=True)
+    done = b.run("monitor")
+    b.check("monitor copies a file that sed -i has put in place of a link, and restores the link",
+            done.returncode == 0 and os.path.islink(PGSQL) and tree()[shared] == ("-rw-r-----", 12, 34, "edited")
+            and read(f"{SHARED}{PLACE}/var/lib/.pgsql.drbdlinks-previous") == "shared"
+            and sorted(os.listdir(os.path.dirname(PGSQL))) == ["pgsql", "pgsql.drbdlinks"], done, tree())
+    os.rename(PGSQL, f"{PGSQL}~")
+    with subprocess.Popen(["sh", "-c", f"sleep 0.3; (printf half; sleep 0.3; printf ' and half') >{PGSQL}"]):
+        done = b.run("monitor")
+    b.check("it waits for an editor that has moved the link away", done.returncode == 0 and read(shared) == "half and half", done)
+    subprocess.run(["sed", "-i", "s/.*/last/", PGSQL], check=True)
+    done = b.run("stop")
+    b.check("stop keeps an edit too", done.returncode == 0 and (read(shared), read(PGSQL)) == ("last", "local"), done)
+
+    b.run("start")
+    subprocess.run(["sed", "-i", "s/.*/lost/", PGSQL], check=True)
+    subprocess.run(["mount", "-o", "remount,ro", SHARED], check=True)
+    done = b.run("monitor"), b.run("stop")
+    subprocess.run(["mount", "-o", "remount,rw", SHARED], check=True)
+    b.check("an edit that cannot be copied fails the monitor, and stop sets it aside",
+            [each.returncode for each in done] == [1, 0] and "can't copy" in done[0].stderr
+            and read(f"{PGSQL}.drbdlinks-replaced") == "lost", *done)
+    b.run("start")
+    subprocess.run(["sed", "-i", "s/.*/before a crash/", PGSQL], check=True)
+    reboot()
+    done = b.run("monitor"), b.run("stop")
+    b.check("an edit from before a crash does not replace what another node may have written since",
+            [each.returncode for each in done] == [1, 0] and read(shared) == "last", *done)
+
+
+def reboot():
+    umount("/run")
+    surroundings.mount_empty("/run")
+
+
+def check_hidden_local_files(b):
+    app, data, cron, conf = f"{PLACE}/app", "/var/lib/app", "/etc/cron.d/app", "/etc/app.conf"
+    for starts_first in False, True:
+        b.prepare(f"link('{cron}')", f"link('{conf}')", "usebindmount(1)", f"link('{app}')", f"link('{data}')")
+        for path in f"{app}/file", f"{data}/queue/file", f"{data}/.ssh/authorized_keys", cron, conf:
+            write(path, "stale")
+            write(SHARED + path, "real")
+        os.chown(f"{data}/queue", 12, 34)
+        os.chmod(f"{data}/queue", 0o2750)
+        done = [b.run(verb) for verb in ["start"] * starts_first + ["hide_local_files"] * 2 + ["start", "monitor"]]
+        served = {read(path) for path in (f"{app}/file", f"{data}/queue/file", cron, conf)}
+        done.append(b.run("stop"))
+        state = "up" if starts_first else "down"
+        b.check(f"hide_local_files leaves links that are {state} working",
+                {each.returncode for each in done} == {0} and served == {"real"}, *done)
+        left = tree(data)
+        b.check("afterwards a standby has only its configuration, the directories below /var, and the keys for logins",
+                not os.path.lexists(app) and os.listdir("/etc/cron.d") == [".app.drbdlinks-stale"] and read(conf) == "stale"
+                and sorted(left) == [f"{data}/.ssh", f"{data}/.ssh/authorized_keys", f"{data}/queue"]
+                and left[f"{data}/queue"] == ("drwxr-s---", 12, 34), left, tree("/etc"))
+        b.check("nothing is deleted, and a repetition changes nothing",
+                read(f"{PLACE}/.app.drbdlinks-stale/file") == read("/var/lib/.app.drbdlinks-stale/queue/file") == "stale"
+                and sorted(os.listdir("/var/lib")) == [".app.drbdlinks-stale", "app"], tree("/var/lib"))
 
 
 def check_what_it_did_not_make(b):
@@ -218,9 +290,10 @@ def check_what_it_did_not_make(b):
     b.run("start")
     os.unlink(PGSQL)
     write(PGSQL, "written by somebody")
+    reboot()
     status, start, stop = b.run("status"), b.run("start"), b.run("stop")
     kept = f"{PGSQL}.drbdlinks-replaced"
-    b.check("a file in place of a link fails status and start",
+    b.check("after a crash, a file in place of a link fails status and start",
             status.returncode == start.returncode == 1 and f"Move {PGSQL} away" in start.stderr,
             status, start)
     b.check("stop keeps that file, restores the original, warns and succeeds",
@@ -230,6 +303,7 @@ def check_what_it_did_not_make(b):
     b.run("start")
     os.unlink(PGSQL)
     write(PGSQL, "written later")
+    reboot()
     stop = b.run("stop")
     b.check("a second such file does not replace the first",
             stop.returncode == 0 and read(kept) == "written by somebody"
@@ -493,7 +567,7 @@ def main():
     bench = LinkedTree(program)
     for check in (check_command_line, check_ocf, check_by_ocf_tester, check_configuration,
                   check_start_and_stop, check_holders, check_absence, check_bind_mounts, check_what_it_did_not_make, check_selinux,
-                  check_shared_mount, check_restarts, check_clean, check_mountpoint, check_status,
+                  check_edits, check_hidden_local_files, check_shared_mount, check_restarts, check_clean, check_mountpoint, check_status,
                   check_destinations, check_initialize, check_names, check_failures,
                   check_places, check_error_after_start):
         check(bench)
