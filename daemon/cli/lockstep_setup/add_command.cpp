@@ -39,6 +39,9 @@ public:
             add_hand_over();
         }
         made_.add(change::step{in_driver("Wait for the service", first_start())});
+        if (!plan_.is_configured && !task_.links.empty()) {
+            made_.add(hide_local_files{name_, task_.nodes, plan_.backup_advice}.step());
+        }
         return (plan_.is_configured ? result<>{} : try_files()).map([this] { return made_.steps; });
     }
 

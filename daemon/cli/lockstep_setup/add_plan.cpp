@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <filesystem>
+#include <functional>
 #include <set>
 #include <sstream>
 
@@ -290,13 +291,17 @@ private:
             .and_then([&] { return check_writers(service, file_); })
             .and_then([this] { return try_health_checks(); })
             .map([&] {
+                std::set<std::string> mounted(service.links.begin(), service.links.end());
+                std::erase_if(mounted, std::not_fn(transfer::suits_bind_mount));
                 task().links = service.links;
                 task().owners = owners_of(service.links);
                 task().access = service.access;
                 task().disabled = service.disabled;
                 task().started = services::units_of(service.steps);
                 task().required = recipe::required_units(service);
-                task().files = recipe::node_files(service, how_.resource, is_for_pacemaker_);
+                task().files =
+                    recipe::node_files(service, how_.resource, is_for_pacemaker_, mounted);
+                made_.backup_advice = recipe::backup_advice(service, how_.resource, mounted);
             });
     }
 
@@ -551,10 +556,12 @@ std::string add_plan::text() const {
                 : fmt::format("  Stop and disable {}.\n", fmt::join(it.disabled, ", "));
     made += fmt::format("\nOn {}:\n  Create {} on {}, unless it has a file system.\n", it.nodes[0],
                         service.mount().type, service.mount().device);
-    made += it.links.empty() ? ""
-                             : fmt::format("  Copy {} there{}. The originals stay on each node.\n",
-                                           fmt::join(it.links, ", "),
-                                           uses_copy ? ", unless it holds a copy" : "");
+    made +=
+        it.links.empty()
+            ? ""
+            : fmt::format("  Copy {} there{}. Each node keeps its originals; "
+                          "those outside /etc are renamed to .NAME.drbdlinks-stale.\n",
+                          fmt::join(it.links, ", "), uses_copy ? ", unless it holds a copy" : "");
     for (const std::string& each : service.initializers) {
         made += fmt::format("  Run: {}\n", printable_line(settings::mask_command(each).text));
     }
@@ -576,6 +583,7 @@ std::string add_plan::text() const {
                 : fmt::format("\nOn {}, {} will stop for good.\n", node,
                               fmt::join(survey.earlier.active, ", "));
     }
+    made += "\n" + backup_advice;
     for (const std::string& each : warnings) {
         made += fmt::format("\nWarning: {}.\n", printable_line(each));
     }

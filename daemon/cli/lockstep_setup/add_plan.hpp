@@ -37,6 +37,7 @@ struct add_plan {
     bool uses_copy = false;
     bool rehearses = false; // all nodes know that statement
     std::vector<std::string> warnings;
+    std::string backup_advice;
     std::string clone;            // under Pacemaker
     bool has_file_system = false; // this node's disk
     task_outcomes surveys;

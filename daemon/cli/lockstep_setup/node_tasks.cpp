@@ -62,10 +62,11 @@ void note_owner(const std::filesystem::path& path, task_outcome& into) {
 
 void note_owners_below(const std::string& link, task_outcome& into) {
     std::error_code ignored; // a missing path has no owners
-    const std::string path = transfer::original_of(link);
-    note_owner(path, into);
-    for (const auto& each : std::filesystem::directory_iterator(path, ignored)) {
-        note_owner(each.path(), into);
+    for (const std::string& path : {transfer::stale_copy_of(link), transfer::original_of(link)}) {
+        note_owner(path, into);
+        for (const auto& each : std::filesystem::directory_iterator(path, ignored)) {
+            note_owner(each.path(), into);
+        }
     }
 }
 
@@ -181,8 +182,9 @@ private:
             if (read) {
                 made_.earlier.files.insert(path);
             }
-            const bool is_ours = path == recipe::links_file_of(task_.resource) &&
-                                 present.starts_with(text.substr(0, text.find("\nlink(")));
+            const bool is_ours =
+                path == recipe::links_file_of(task_.resource) &&
+                present.starts_with(text.substr(0, text.find(")\n", text.find('\n'))));
             if (present != text && !is_ours) {
                 made_.problems.push_back(path + " exists with different content: move it away");
             }

@@ -82,13 +82,16 @@ std::string links_file_of(const std::string& resource) {
 }
 
 std::map<std::string, std::string> node_files(const recipe& what, const std::string& resource,
-                                              bool is_for_pacemaker) {
+                                              bool is_for_pacemaker,
+                                              const std::set<std::string>& mounted) {
     std::map<std::string, std::string> all = what.files;
     std::string& links = all[links_file_of(resource)];
     links = fmt::format("mountpoint('{}')\ncleanthisconfig(1)\n", what.mount().directory);
+    std::string mounts;
     for (const std::string& each : what.links) {
-        links += fmt::format("link('{}')\n", each);
+        (mounted.contains(each) ? mounts : links) += fmt::format("link('{}')\n", each);
     }
+    links += mounts.empty() ? "" : "usebindmount(1)\n" + mounts + "usebindmount(0)\n";
     // The scripts of a package may start even a disabled unit, on a node without the data.
     for (const std::string& unit : what.disabled) {
         all[fmt::format("/etc/systemd/system/{}.d/replicated.conf", unit)] =
@@ -99,6 +102,28 @@ std::map<std::string, std::string> node_files(const recipe& what, const std::str
             fmt::format("[Unit]\nAfter={}\n", fmt::join(units, " "));
     }
     return all;
+}
+
+std::string backup_advice(const recipe& what, const std::string& resource,
+                          const std::set<std::string>& mounted) {
+    const std::string& directory = what.mount().directory;
+    std::string made = fmt::format(
+        "Backups: all files of {} are in {}, on the node that runs it.\n", resource, directory);
+    if (!mounted.empty()) {
+        made += fmt::format("  That node also mounts them at {}; a backup with --one-file-system "
+                            "must name these paths.\n",
+                            fmt::join(mounted, ", "));
+    }
+    std::vector<std::string> symbolic = what.links;
+    std::erase_if(symbolic, [&mounted](const auto& each) { return mounted.contains(each); });
+    if (!symbolic.empty()) {
+        made += fmt::format("  A backup of {} stores only a symbolic link: add {} to it.\n",
+                            fmt::join(symbolic, ", "), directory);
+    }
+    return made + fmt::format("  A standby has none of the data. Begin an existing job with "
+                              "'mountpoint -q {} &&', and install it on each replica.\n"
+                              "  Or run it on any replica by: lockstep snapshot {} -- COMMAND\n",
+                              directory, resource);
 }
 
 // Braces may also stand in comments and quotes, so the parser judges each candidate.

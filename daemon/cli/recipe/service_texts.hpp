@@ -1,6 +1,7 @@
 // The configuration that a recipe stands for. No I/O.
 #pragma once
 
+#include <set>
 #include <string>
 
 #include "daemon/cli/recipe/recipe.hpp"
@@ -11,9 +12,14 @@ std::string links_file_of(const std::string& resource);
 
 // The recipe's own files, the configuration of drbdlinks, and the conditions of its units.
 // Pacemaker also needs a drop-in, so that a shutdown moves the service before systemd stops its
-// units.
+// units. `mounted`: the links that are bind mounts.
 std::map<std::string, std::string> node_files(const recipe& what, const std::string& resource,
-                                              bool is_for_pacemaker);
+                                              bool is_for_pacemaker,
+                                              const std::set<std::string>& mounted = {});
+
+// What the administrator must know to keep the backups of the service right; whole lines.
+std::string backup_advice(const recipe& what, const std::string& resource,
+                          const std::set<std::string>& mounted);
 
 struct additions {
     std::string services;   // the block; empty under Pacemaker

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <filesystem>
+#include <fstream>
 #include <utility>
 
 #include <fmt/format.h>
@@ -81,6 +82,14 @@ void follow(const std::string& wanted, std::span<const std::string> moved,
     needed.push_back(normal(depth < symbolic_links_max ? prefix : path));
 }
 
+std::string remedy_for(const mounts::mount_entry& in_the_way) {
+    return in_the_way.type == "rpc_pipefs"
+               ? "on each node with a disk, run nfsconf --set general pipefs-directory "
+                 "/run/rpc_pipefs, and reboot"
+               : "mount that file system elsewhere, keep the files in a directory below its top, "
+                 "and leave a symbolic link to that directory here";
+}
+
 } // namespace
 
 bool is_within(const std::string& path, const std::string& directory) {
@@ -98,6 +107,27 @@ std::string original_of(const std::string& link) {
     std::error_code ignored; // then the link is down
     const std::string aside = link + ".drbdlinks";
     return fs::exists(fs::symlink_status(aside, ignored)) ? aside : link;
+}
+
+std::string stale_copy_of(const std::string& link) {
+    const fs::path path = link;
+    return path.parent_path() / fmt::format(".{}.drbdlinks-stale", path.filename().string());
+}
+
+// SQLite keeps its journal beside the real path of a database, so only a symbolic link brings the
+// journal to the resource.
+bool suits_bind_mount(const std::string& link) {
+    std::error_code ignored; // a missing path becomes a symbolic link
+    const std::string original = original_of(link);
+    const std::string path =
+        fs::exists(fs::symlink_status(original, ignored)) ? original : stale_copy_of(link);
+    const fs::file_status status = fs::symlink_status(path, ignored);
+    if (!fs::is_regular_file(status)) {
+        return fs::is_directory(status);
+    }
+    std::string head(4096, ' ');
+    std::ifstream(path).read(head.data(), std::ssize(head));
+    return head.find('\0') != std::string::npos && !head.starts_with("SQLite format");
 }
 
 // A new link may enclose a symbolic link that was not followed before, so this takes several
@@ -167,10 +197,7 @@ result<> check_mounts(const std::string& link) {
                 if (is_within(each.target, place)) {
                     return fail(fmt::format("{} cannot move, because {} is a mount point", link,
                                             daemon::printable_line(each.target)),
-                                {},
-                                "mount that file system elsewhere, keep the files in a directory "
-                                "below its top, "
-                                "and leave a symbolic link to that directory here");
+                                {}, remedy_for(each));
                 }
             }
             return {};

@@ -18,6 +18,13 @@ bool is_within_any(const std::string& path, std::span<const std::string> links);
 // While a link is up, the node's own files have the suffix of drbdlinks.
 std::string original_of(const std::string& link);
 
+// Where `drbdlinks hide_local_files` has put the node's own files.
+std::string stale_copy_of(const std::string& link);
+
+// Whether the link should be a bind mount, which backup programs follow as they follow no symbolic
+// link. That suits directories and disk images, but no file that is edited by a rename.
+bool suits_bind_mount(const std::string& link);
+
 // The fewest links that bring `paths` below `mount_directory`. A copy
 // keeps symbolic links, so the target of each one on the way to a path needs a link too.
 std::vector<std::string> links_for(std::span<const std::string> paths,

@@ -72,10 +72,35 @@ def a_failed_add_leaves_the_old_server_with_all_records(site):
 
 
 def add_succeeds_and_changes_nothing_the_second_time(site):
-    site.alpha.write("/etc/lockstep/recipes/records.conf", RECIPE)
+    site.alpha.write("/etc/lockstep/recipes/records.conf", "link /opt/records /etc/cron.d/records /etc/records.ini;\n" + RECIPE)
+    site.on(site.nodes, lambda node: install_package(node, 1))
+    has(site.alpha.run(*ADD, "--dry-run"), "also mounts them at /opt/records, /var/lib/records", "mountpoint -q /srv/db")
     same([report_of(site.alpha, *ADD)["changed"] for _ in range(2)], [True, False])
     site.until_safe("db")
     site.check_records()
+
+
+def install_package(node, version):
+    """Its script needs its configuration, and a directory that only the first installation creates."""
+    for path, text in {"DEBIAN/control": f"Package: records\nVersion: {version}\nArchitecture: all\nMaintainer: n\nDescription: d\n",
+                       "DEBIAN/conffiles": "/etc/records.ini\n/etc/cron.d/records\n", "etc/records.ini": f"version={version}\n",
+                       "DEBIAN/postinst": '#!/bin/sh -e\n. /etc/records.ini\n[ -n "$2" ] || install -D /dev/null /opt/records/upload\n'
+                                          "chmod 755 /var/lib/records\n",
+                       "etc/cron.d/records": "* * * * * root true\n"}.items():
+        node.write(f"/root/records/{path}", text)
+    node.shell("cd /root; chmod -R 755 records/DEBIAN; dpkg-deb -b records && dpkg -i records.deb </dev/null", seconds=120)
+
+
+def jobs_find_the_files_only_on_the_primary(site, standby=None):
+    found = "tar -c /opt/records /var/lib/records 2>/dev/null | tar -t | grep -v /$; ls /etc/cron.d | grep -x records; true"
+    same(site.server_of("db").shell(found).split(), ["opt/records/upload", "var/lib/records/log", "records"])
+    same((standby or site.beta).shell(found), "")
+
+
+def a_standby_takes_an_upgrade_of_the_package(site):
+    install_package(site.beta, 2)
+    same(site.beta.run("cat", "/etc/records.ini"), "version=2\n")
+    jobs_find_the_files_only_on_the_primary(site)
 
 
 def a_version_that_breaks_the_service_is_put_back(site):
@@ -143,6 +168,7 @@ def a_pair_gets_a_third_replica_without_a_restart(site):
     same(site.missed_kibibytes(), missed)
     site.check_records()
     same((site.good_copies("db"), starts_of(server)), (["alpha", "beta", "gamma"], before))
+    jobs_find_the_files_only_on_the_primary(site, site.gamma)
     same(report_of(site.beta, *words)["changed"], False)
     site.until_safe("db")
 
@@ -278,6 +304,8 @@ def run():
             a_dry_run_of_add_tries_the_steps_on_each_node,
             a_failed_add_leaves_the_old_server_with_all_records,
             add_succeeds_and_changes_nothing_the_second_time,
+            jobs_find_the_files_only_on_the_primary,
+            a_standby_takes_an_upgrade_of_the_package,
             a_version_that_breaks_the_service_is_put_back,
             a_pair_gets_a_third_replica_without_a_restart,
             a_pair_that_is_put_back_has_a_running_tie_breaker,

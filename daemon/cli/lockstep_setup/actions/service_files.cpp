@@ -7,8 +7,10 @@
 #include <algorithm>
 #include <filesystem>
 #include <regex>
+#include <sstream>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "agent/drbdadm/load.hpp"
 #include "daemon/cli/lockstep_setup/actions/node_actions.hpp"
@@ -223,6 +225,38 @@ change::step preparing_step(std::string text, const node_task& task, const task_
             on_nodes(nodes,
                      fmt::format("Restore the files and units of {}", fmt::join(nodes, ", ")),
                      inverse, change::if_offline::deferred)};
+}
+
+// Putting the change back would start a node's old service without its files.
+change::step hide_local_files::step() const {
+    return {
+        in_driver(fmt::format("Hide the stale files of {} on {}", resource, fmt::join(nodes, ", ")),
+                  *this),
+        {},
+        true};
+}
+
+result<> hide_local_files::run(driver& with) const {
+    const command_words words = {"drbdlinks", "-c", recipe::links_file_of(resource),
+                                 "hide_local_files"};
+    for (const std::string& each : nodes) {
+        if (const auto done = with.link().order(run_commands{{words}}, {each}); !done) {
+            with.warn(fmt::format("backups and cron on {} still find its stale files. Run this "
+                                  "there, with Lockstep 0.5.0 or later: {}\nThe cause: {}",
+                                  each, fmt::join(words, " "), done.error().text()));
+        }
+    }
+    std::istringstream lines(advice);
+    for (std::string line; std::getline(lines, line);) {
+        with.tell(line);
+    }
+    return {};
+}
+
+change::step hiding_step(const std::string& resource, const node_list& nodes) {
+    return nodes.empty() || links_in(recipe::links_file_of(resource)).empty()
+               ? change::step{}
+               : hide_local_files{resource, nodes}.step();
 }
 
 remove_service_files remove_service_files::of(const node_task& service) {

@@ -55,6 +55,21 @@ struct unprepare_node {
 // `surveys`: of at least the nodes of the task.
 change::step preparing_step(std::string text, const node_task& task, const task_outcomes& surveys);
 
+// Runs `drbdlinks hide_local_files`. The service runs by then, so a failure is only a warning.
+struct hide_local_files {
+    static constexpr const char* name = "hide-local-files";
+    std::string resource{};
+    node_list nodes{};
+    std::string advice{}; // is shown afterwards
+
+    change::step step() const;
+    result<> run(driver& with) const;
+    LOCKSTEP_FIELDS(hide_local_files, resource, nodes, advice)
+};
+
+// For new replicas of a service that `lockstep add` has set up; otherwise the step is empty.
+change::step hiding_step(const std::string& resource, const node_list& nodes);
+
 // These files, and those that the node's own list has. The units stay disabled.
 struct remove_service_files {
     static constexpr const char* name = "remove-service-files";

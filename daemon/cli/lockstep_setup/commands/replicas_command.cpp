@@ -13,6 +13,7 @@
 #include "daemon/cli/lockstep_setup/actions/node_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/replica_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/resource_actions.hpp"
+#include "daemon/cli/lockstep_setup/actions/service_files.hpp"
 #include "daemon/cli/lockstep_setup/actions/service_wait.hpp"
 #include "daemon/cli/lockstep_setup/commands/replica_plan.hpp"
 #include "daemon/cli/lockstep_setup/joining/certificate_plan.hpp"
@@ -63,6 +64,7 @@ public:
         }
         return done.map([this] {
             plan_removal();
+            made_.add(hiding_step(name_, added_));
             return std::move(made_);
         });
     }

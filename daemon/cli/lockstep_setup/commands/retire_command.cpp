@@ -283,6 +283,10 @@ private:
                              if_offline::deferred)});
                 made_.notes.emplace_back(
                     "The disks keep their data and metadata; wipefs --all frees one.");
+                if (!units_.service.links.empty()) {
+                    made_.notes.emplace_back("What a node had before lockstep add stays beside "
+                                             "each linked path, as .NAME.drbdlinks-stale.");
+                }
             });
     }
 

@@ -12,6 +12,7 @@
 #include "daemon/cli/lockstep_setup/actions/file_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/replica_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/resource_actions.hpp"
+#include "daemon/cli/lockstep_setup/actions/service_files.hpp"
 #include "daemon/cli/lockstep_setup/commands/corosync_steps.hpp"
 #include "daemon/cli/lockstep_setup/commands/replica_plan.hpp"
 #include "daemon/cli/lockstep_setup/joining/admission.hpp"
@@ -355,6 +356,7 @@ private:
             on_nodes({node_}, fmt::format("Create the metadata of {} on {}", resource.name, node_),
                      create_metadata{own, slots, new_device_uuid()})});
         made_.add(*service);
+        made_.add(hiding_step(resource.name, {node_}));
         return {};
     }
 
