@@ -13,6 +13,13 @@ namespace lockstep::engine {
 // Each one adds a copy to the first write of a block.
 constexpr std::ptrdiff_t snapshots_max = 4;
 
+snapshots::snapshots(host::event_loop& loop, host::volume_disks& disks, host::claims& claims,
+                     host::log_queue& log)
+    : loop_(loop), disks_(disks), claims_(claims), log_(log) {
+    claims_.remove_abandoned("undo-");
+    claims_.remove_abandoned("snapshot-");
+}
+
 result<> snapshots::check(const control::request& what, const control::snapshot& now) const {
     if (now.volumes.empty() || open_.contains(what.snapshot_id)) {
         return fail(now.volumes.empty() ? "the resource has no volume" : "this snapshot exists");

@@ -20,8 +20,7 @@ public:
     using on_reply = control::target::on_reply;
 
     snapshots(host::event_loop& loop, host::volume_disks& disks, host::claims& claims,
-              host::log_queue& log)
-        : loop_(loop), disks_(disks), claims_(claims), log_(log) {}
+              host::log_queue& log);
     ~snapshots() { loop_.clear_timer(sweep_); }
     snapshots(const snapshots&) = delete;
     snapshots& operator=(const snapshots&) = delete;

@@ -117,7 +117,7 @@ result<owned_fd> start_server(served_image what) {
     if (child == 0) {
         serve(what, channel.get());
     }
-    what.image.note_server(child);
+    what.image.note_server(child, channel.get());
     return mount;
 }
 

@@ -9,10 +9,12 @@
 #include <cerrno>
 #include <csignal>
 #include <filesystem>
+#include <thread>
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
 
+#include "agent/snapshot/command_tree.hpp"
 #include "agent/snapshot/image_mount.hpp"
 #include "agent/snapshot/image_server.hpp"
 #include "agent/snapshot/snapshot.hpp"
@@ -33,18 +35,35 @@ struct arguments {
     std::uint32_t room_mib = format::undo_mib_max;
     bool is_raw = false;
     bool freezes = false;
+    bool allows_stale = false;
 };
+
+// An UpToDate disk says nothing of what a Primary out of reach has written meanwhile.
+bool is_current(const control::snapshot& state) {
+    if (state.role == state::role::primary) {
+        return !state.suspended_fencing && !state.suspended_quorum && !state.fails_io;
+    }
+    const auto has_role = [](state::role wanted) {
+        return [wanted](const control::connection_snapshot& each) {
+            return each.is_linked() && each.peer_role == wanted;
+        };
+    };
+    return std::ranges::any_of(state.connections, has_role(state::role::primary)) ||
+           std::ranges::all_of(state.connections, has_role(state::role::secondary));
+}
 
 // A frozen file system has reached only the replicas that acknowledge each write.
 result<> check_replica(const control::snapshot& state, const arguments& given) {
     const auto& peers = state.connections;
+    if (!is_current(state)) {
+        constexpr const char* cause = "this node is cut off from its peers, so its data may be old";
+        if (!given.allows_stale) {
+            return fail(cause, {}, "use another node, or add --allow-stale");
+        }
+        fmt::print(stderr, "lockstep: {}: warning: {}\n", state.resource, cause);
+    }
     if (state.role == state::role::primary) {
         return {};
-    }
-    if (std::ranges::none_of(peers, &control::connection_snapshot::is_linked)) {
-        fmt::print(stderr,
-                   "lockstep: {}: warning: this node has no connection, so its data may be old\n",
-                   state.resource);
     }
     const bool follows_primary = std::ranges::any_of(peers, [](const auto& each) {
         return each.peer_role == state::role::primary && each.net.protocol == options::protocol::c;
@@ -117,6 +136,28 @@ result<> mount_privately(snapshot& taken, const std::string& directory, bool is_
     });
 }
 
+// Backup programs skip a file that they cannot read, and store the rest as a backup like any
+// other. So the command is killed before it gets its first I/O error. Returns its wait status.
+int supervise(snapshot& taken, pid_t command) {
+    ::signal(SIGINT, SIG_IGN); // the command gets it too, and decides
+    std::set<pid_t> servers;
+    for (auto& [number, volume] : taken.volumes()) {
+        servers.insert(volume.image.server());
+    }
+    int status = 0;
+    while (::waitpid(command, &status, WNOHANG) == 0) {
+        if (std::ranges::any_of(taken.volumes(),
+                                [](const auto& each) { return each.second.image.has_refused(); })) {
+            snapshots::kill_descendants(servers);
+            fmt::print(stderr,
+                       "lockstep: the command was killed, so that it stores no partial backup\n");
+            return SIGKILL;
+        }
+        std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+    return status;
+}
+
 result<int> run_command(snapshot& taken, const arguments& given) {
     // Backup programs find their last run by the path, so it is always the same.
     const std::string directory = "/run/drbd/snapshot/" + given.resource;
@@ -128,15 +169,19 @@ result<int> run_command(snapshot& taken, const arguments& given) {
     const auto status =
         mount_privately(taken, directory, given.is_raw)
             .and_then([&] {
+                for (auto& [number, volume] : taken.volumes()) {
+                    volume.image.withhold_errors();
+                }
+                snapshots::adopt_orphans();
                 return start_program({.words = words,
                                       .environment = environment_with({"PWD=" + directory}),
                                       .directory = directory.c_str(),
                                       .before_exec = [] { ::prctl(PR_SET_PDEATHSIG, SIGTERM); }});
             })
-            .map([](pid_t child) {
-                ::signal(SIGINT, SIG_IGN); // the command gets it too, and decides
-                return wait_for_program(child).value_or(0);
-            });
+            .map([&taken](pid_t child) { return supervise(taken, child); });
+    for (auto& [number, volume] : taken.volumes()) {
+        volume.image.release_errors();
+    }
     ::umount2(directory.c_str(), MNT_DETACH);
     return taken.end().and_then([&status] {
         return status.map(
@@ -170,6 +215,8 @@ int main(int argc, char** argv) {
                      "gives the images 0.img, 1.img ..., not the file systems");
     command.add_flag("--freeze", given.freezes,
                      "freezes the Primary's file systems for that moment");
+    command.add_flag("--allow-stale", given.allows_stale,
+                     "also if this node may lack the latest writes");
     command.add_option("--room", given.room_mib, "MiB for the overwritten blocks of each volume")
         ->check(CLI::Range(1U, format::undo_mib_max))
         ->capture_default_str();

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "agent/drbdsetup/engines.hpp"
+#include "kernel/base/file_replacement.hpp"
 
 namespace lockstep::snapshots {
 
@@ -55,6 +56,7 @@ result<snapshot> snapshot::take(const std::string& resource, std::uint32_t room_
     if (!made.claim_.valid() || ::flock(made.claim_.get(), LOCK_EX) != 0) {
         return fail_errno(errno, "cannot lock the claim of the snapshot", claim);
     }
+    (void)write_whole(made.claim_.get(), claim, resource); // for claims::remove_abandoned()
     control::request what;
     what.what = control::command::take_snapshot;
     what.snapshot_id = made.id_;

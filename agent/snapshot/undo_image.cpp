@@ -9,7 +9,9 @@
 #include <cerrno>
 #include <sys/mman.h>
 #include <sys/statvfs.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
+#include <thread>
 #include <vector>
 
 #include "kernel/control/protocol/runtime_directory.hpp"
@@ -37,13 +39,13 @@ std::string claims_directory() {
 
 result<undo_image> undo_image::open(const std::string& undo_file) {
     undo_image made;
-    void* const shared = ::mmap(nullptr, sizeof(std::atomic<bool>), PROT_READ | PROT_WRITE,
+    void* const shared = ::mmap(nullptr, sizeof(shared_flags), PROT_READ | PROT_WRITE,
                                 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (shared == MAP_FAILED) {
         return fail_errno(errno, "cannot map memory");
     }
-    made.has_refused_.reset(new (shared) std::atomic<bool>(false),
-                            [](std::atomic<bool>* flag) { ::munmap(flag, sizeof *flag); });
+    made.flags_.reset(new (shared) shared_flags,
+                      [](shared_flags* flags) { ::munmap(flags, sizeof *flags); });
     made.writes_.reset(::memfd_create("writes", MFD_CLOEXEC));
     made.file_.reset(::open(undo_file.c_str(), O_RDONLY | O_CLOEXEC));
     if (!made.file_.valid()) {
@@ -106,7 +108,34 @@ bool undo_image::is_complete() const {
 bool undo_image::has_refused() const {
     siginfo_t end = {};
     ::waitid(P_PID, static_cast<id_t>(server_), &end, WEXITED | WNOHANG | WNOWAIT);
-    return *has_refused_ || (end.si_pid != 0 && end.si_code != CLD_EXITED);
+    return flags_->has_refused || (end.si_pid != 0 && end.si_code != CLD_EXITED);
+}
+
+void undo_image::note_server(pid_t child, int channel) {
+    server_ = child;
+    server_channel_ = channel;
+}
+
+void undo_image::withhold_errors() {
+    flags_->withholds_errors = true;
+    const owned_fd process(static_cast<int>(::syscall(SYS_pidfd_open, server_, 0)));
+    channel_.reset(static_cast<int>(::syscall(SYS_pidfd_getfd, process.get(), server_channel_, 0)));
+}
+
+void undo_image::release_errors() {
+    flags_->withholds_errors = false;
+    channel_.reset();
+}
+
+// The wait is limited, because the process that was to end it may be dead.
+bool undo_image::refuse() {
+    flags_->has_refused = true;
+    const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(30);
+    while (flags_->withholds_errors && std::chrono::steady_clock::now() < deadline) {
+        std::this_thread::sleep_for(std::chrono::milliseconds(5));
+    }
+    flags_->withholds_errors = false;
+    return false;
 }
 
 void undo_image::index_new_records() {
@@ -154,8 +183,7 @@ bool undo_image::read(std::uint64_t offset, byte_span into) {
                                       undo_block_bytes);
     const byte_span bytes = std::as_writable_bytes(std::span(blocks));
     if (!read_blocks(offset / undo_block_bytes, bytes)) {
-        *has_refused_ = true;
-        return false;
+        return refuse();
     }
     std::ranges::copy(bytes.subspan(skipped, into.size()), into.begin());
     return true;
@@ -179,8 +207,7 @@ bool undo_image::write(std::uint64_t offset, const_byte_span from) {
             count == undo_block_bytes || read_blocks(offset / undo_block_bytes, merged.bytes);
         std::ranges::copy(from.first(count), &merged.bytes.at(skipped));
         if (!has_rest || !write_block(offset / undo_block_bytes, merged.bytes)) {
-            *has_refused_ = true;
-            return false;
+            return refuse();
         }
         offset += count;
         from = from.subspan(count);

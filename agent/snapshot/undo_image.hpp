@@ -32,7 +32,13 @@ public:
     bool is_complete() const;
     // A read or a write has failed, here or in a server; or a server was killed.
     bool has_refused() const;
-    void note_server(pid_t child) { server_ = child; }
+    // `channel` is the server's descriptor of /dev/fuse.
+    void note_server(pid_t child, int channel);
+    pid_t server() const { return server_; }
+    // In between, a request that fails waits, so that the caller can kill the reader before it sees
+    // the error. The caller must watch has_refused().
+    void withhold_errors();
+    void release_errors();
 
     // The range must lie within the device. A block that may have changed is an error.
     bool read(std::uint64_t offset, byte_span into);
@@ -40,6 +46,13 @@ public:
     bool write(std::uint64_t offset, const_byte_span from);
 
 private:
+    // The server shares this memory.
+    struct shared_flags {
+        std::atomic<bool> has_refused = false;
+        std::atomic<bool> withholds_errors = false;
+    };
+
+    bool refuse();
     void index_new_records();
     bool read_blocks(std::uint64_t first, byte_span into);
     bool write_block(std::uint64_t number, const_byte_span from);
@@ -54,9 +67,11 @@ private:
     owned_fd writes_;
     std::uint64_t written_blocks_max_ = std::uint64_t{1024} * format::undo_blocks_per_mib;
     std::unordered_map<std::uint64_t, std::uint64_t> written_; // offsets in `writes_`, by block
-    std::shared_ptr<std::atomic<bool>> has_refused_;
+    std::shared_ptr<shared_flags> flags_;
     owned_fd held_;
     pid_t server_ = 0;
+    int server_channel_ = -1;
+    owned_fd channel_; // while it is open, the requests to a killed server wait
 };
 
 } // namespace lockstep::snapshots

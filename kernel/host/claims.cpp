@@ -96,6 +96,23 @@ void claims::release(std::string_view key) {
     held_.erase(found);
 }
 
+// The lock is shared, because a reader takes an exclusive one for a living engine.
+void claims::remove_abandoned(std::string_view key_prefix) const {
+    std::error_code failed; // a missing directory has no claims
+    for (std::filesystem::directory_iterator each(directory_, failed), end; !failed && each != end;
+         each.increment(failed)) {
+        const std::string path = each->path();
+        if (!each->path().filename().native().starts_with(key_prefix) ||
+            holder_of(path) != holder_) {
+            continue;
+        }
+        const owned_fd fd(::open(path.c_str(), O_RDONLY | O_CLOEXEC));
+        if (::flock(fd.get(), LOCK_SH | LOCK_NB) == 0 && still_named(fd.get(), path)) {
+            ::unlink(path.c_str());
+        }
+    }
+}
+
 int claims::descriptor(std::string_view key) const {
     const auto found = held_.find(key);
     return found == held_.end() ? -1 : found->second.get();

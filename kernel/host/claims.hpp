@@ -27,6 +27,9 @@ public:
     // One that the engine before had, and that was never free since.
     void inherit(const std::string& key, owned_fd lock) { held_.emplace(key, std::move(lock)); }
     void release(std::string_view key);
+    // Removes the files with such a key that a killed process of this resource has left. Only keys
+    // that are never used twice need that.
+    void remove_abandoned(std::string_view key_prefix) const;
     void rename_holder(std::string holder);
     const std::string& directory() const { return directory_; }
     // The lock's descriptor, for somebody who is to hold the claim as well; -1 if it is not ours.

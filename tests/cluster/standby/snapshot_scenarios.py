@@ -110,8 +110,28 @@ def the_snapshot_fails_when_its_room_is_used_up(r0):
     with running(r0.alpha, *LOAD):
         ended(r0.beta.try_run(*SNAPSHOT, "--raw", "--room", "1", "--", "sh", "-c",
                               "while dd if=1.img of=/dev/null bs=1M count=32 iflag=direct status=none; do :; done"),
-              125, "Input/output error", "its room is used up")
+              125, "the command was killed", "its room is used up")
         after_writes(r0.beta, 4)
+    r0.in_sync()
+    is_cleared(r0.beta)
+
+
+def a_command_stores_nothing_of_a_failed_snapshot(r0):
+    """As a backup program, the end of the pipeline stores whatever it has got."""
+    backup = "(while dd if=1.img bs=1M count=32 iflag=direct status=none; do {}; done) | setsid sh -c 'cksum; touch /srv/stored'"
+    with running(r0.alpha, *LOAD):
+        ended(r0.beta.try_run(*SNAPSHOT, "--raw", "--room", "1", "--", "sh", "-c", backup.format(":")), 125)
+    is_cleared(r0.beta)
+    ended(r0.beta.try_run(*SNAPSHOT, "--raw", "--", "sh", "-c", backup.format("pkill -KILL -P $PPID -x lockstep-image")), 125)
+    is_cleared(r0.beta)
+    same(r0.beta.run("ls", "/srv"), "")
+    r0.in_sync()
+
+
+def a_killed_engine_leaves_no_claim(r0):
+    r0.beta.run(*SNAPSHOT, "--raw", "--keep", "/mnt")
+    r0.beta.shell("pkill -KILL -x lockstep-engine; umount -R /mnt")
+    until(lambda: r0.beta.try_run("drbdadm", "adjust", "r0").returncode == 0, "a new engine runs")
     r0.in_sync()
     is_cleared(r0.beta)
 
@@ -120,7 +140,7 @@ def the_snapshot_fails_with_its_engine_or_its_disk(r0):
     for node, command, cause in ((r0.alpha, "drbdsetup restart-engine r0", "the engine was replaced"),
                                  (r0.beta, "drbdadm detach r0", "the disk was detached")):
         r0.in_sync()
-        ended(node.try_run(*SNAPSHOT, "--raw", "--", "sh", "-c", f"{command}; head -c 1 1.img; true"), 125, "Input/output error", cause)
+        ended(node.try_run(*SNAPSHOT, "--raw", "--", "sh", "-c", f"{command}; head -c 1 1.img; true"), 125, "the command was killed", cause)
     ended(r0.beta.try_run(*SNAPSHOT, "--", "true"), 125, "volume 0 is Diskless")
     r0.beta.run("drbdadm", "attach", "r0")
     r0.in_sync()
@@ -143,7 +163,8 @@ def a_resync_does_not_change_a_snapshot(r0):
     before = direct_sum(r0.alpha, "/dev/drbd1")
     r0.beta.run(*SNAPSHOT, "--raw", "--keep", "/mnt")
     r0.beta.run("drbdadm", "disconnect", "r0")
-    has(r0.beta.try_run(*SNAPSHOT, "--raw", "--", "true").stdout, "its data may be old" if r0.count == 2 else "")
+    ended(r0.beta.try_run(*SNAPSHOT, "--raw", "--", "true"), 125, "its data may be old", "--allow-stale")
+    ended(r0.beta.try_run(*SNAPSHOT, "--raw", "--allow-stale", "--", "true"), 0, "its data may be old")
     r0.alpha.shell("dd if=/dev/urandom of=/dev/drbd1 bs=1M count=16 oflag=direct status=none")
     r0.beta.run("drbdadm", "connect", "r0")
     r0.in_sync()
@@ -177,6 +198,19 @@ def a_freeze_brings_what_was_not_flushed(r0):
     ended(r0.beta.try_run(*SNAPSHOT, "--freeze", "--", "true"), 125, "run this on the Primary")
 
 
+def the_file_systems_thaw_without_the_process_that_froze_them(r0):
+    for signal in "KILL", "STOP":
+        said = r0.alpha.shell(f"""coproc {{ exec /usr/lib/lockstep/lockstep-setup freeze r0 2>&1; }}; read -r <&${{COPROC[0]}}
+            exec 3<&${{COPROC[0]}}; pkill -{signal} -n -x lockstep-setup; touch /srv/0/thawed /srv/1/thawed; exec {{COPROC[1]}}>&-; cat <&3""")
+        has(said, "have thawed before the snapshot was taken")
+
+
+def suspend_io_freezes_the_file_system_only_for_a_moment(r0):
+    r0.alpha.shell("echo clean >/srv/1/late; drbdadm suspend-io --bdev-freeze r0/1")
+    same(r0.beta.run(*SNAPSHOT, "--", "cat", "1/late"), "clean\n")
+    r0.alpha.shell("drbdadm resume-io r0/1; touch /srv/1/thawed")
+
+
 def a_kill_leaves_nothing(r0):
     with contextlib.suppress(subprocess.TimeoutExpired):
         r0.beta.try_run(*SNAPSHOT, "--", "sh", "-c", "kill -KILL $PPID; exec sleep 600")
@@ -208,10 +242,12 @@ def run():
         r0.create()
         return 1 if run_scenarios([
             an_image_keeps_its_moment_under_writes, a_snapshot_that_begins_under_writes_never_changes, all_volumes_have_one_moment,
-            the_snapshot_fails_when_its_room_is_used_up, the_snapshot_fails_with_its_engine_or_its_disk,
+            the_snapshot_fails_when_its_room_is_used_up, a_command_stores_nothing_of_a_failed_snapshot,
+            a_killed_engine_leaves_no_claim, the_snapshot_fails_with_its_engine_or_its_disk,
             a_hung_copy_costs_the_snapshot_and_not_the_application, a_resync_does_not_change_a_snapshot, a_node_keeps_four_snapshots,
-            the_command_sees_the_files_and_gives_its_exit_code, a_freeze_brings_what_was_not_flushed, a_kill_leaves_nothing,
-            the_node_takes_over_beside_its_snapshot], r0, is_story=True) else 0
+            the_command_sees_the_files_and_gives_its_exit_code, a_freeze_brings_what_was_not_flushed,
+            the_file_systems_thaw_without_the_process_that_froze_them, suspend_io_freezes_the_file_system_only_for_a_moment,
+            a_kill_leaves_nothing, the_node_takes_over_beside_its_snapshot], r0, is_story=True) else 0
 
 
 if __name__ == "__main__":
