@@ -75,8 +75,8 @@ set(LOCKSTEP_ROOMS
     kernel/replica
     kernel/host kernel/device kernel/control
     kernel
-    agent/config agent/status agent/daemon_client agent/drbdmeta agent/drbdsetup agent/drbdadm agent/drbdlinks agent/drbdmon
-    agent/monitoring agent/scrub agent/snapshot agent/divergence
+    agent/config agent/status agent/daemon_client agent/drbdmeta agent/freeze agent/drbdsetup agent/drbdadm agent/drbdlinks
+    agent/drbdmon agent/monitoring agent/scrub agent/snapshot agent/divergence
     daemon/base/loop daemon/base/process daemon/base/log daemon/base/xml
     daemon/arbiter daemon/config daemon/placement daemon/cluster/corosync daemon/cluster/store
     daemon/services/mounts daemon/services/steps daemon/services/facts daemon/services/address

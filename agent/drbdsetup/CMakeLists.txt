@@ -7,7 +7,7 @@ lockstep_room(agent/drbdsetup
           status_text.cpp usage.cpp wait_command.cpp wrapped_text.cpp forced_promotion.cpp
           engine_kill.cpp file_system_freeze.cpp
   DEPENDS kernel/base kernel/options kernel/state kernel/format kernel/control/protocol
-          agent/drbdmeta agent/status
+          agent/drbdmeta agent/freeze agent/status
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json)
 
 add_executable(drbdsetup main.cpp)

@@ -15,7 +15,7 @@ lockstep_program(lockstep-setup
           joining/setup_invitations.cpp
           transaction/action_table.cpp transaction/cluster_link.cpp transaction/driver.cpp transaction/journal_store.cpp
           transaction/interrupt.cpp transaction/json_fields.cpp transaction/session.cpp transaction/supervisor.cpp
-  DEPENDS agent/drbdadm agent/drbdmon daemon/cli/change daemon/cli/cman daemon/cli/doctor daemon/cli/editing
+  DEPENDS agent/drbdadm agent/drbdmon agent/freeze daemon/cli/change daemon/cli/cman daemon/cli/doctor daemon/cli/editing
           daemon/cli/invitation daemon/cli/recipe daemon/cli/setup daemon/cli/transfer daemon/cli/versions
           daemon/cluster/store daemon/fencing daemon/handlers daemon/cli/lint daemon/services/facts daemon/services/rehearsal
   LIBRARIES nlohmann_json::nlohmann_json CLI11::CLI11)

@@ -1,7 +1,7 @@
 pkg_check_modules(LIBMOUNT REQUIRED IMPORTED_TARGET mount)
 lockstep_room(daemon/services/mounts
   SOURCES file_system_state.cpp mount_table.cpp processes.cpp
-  DEPENDS kernel/base
+  DEPENDS kernel/base agent/freeze
   LIBRARIES tl::expected
   PRIVATE fmt::fmt PkgConfig::LIBMOUNT)
 

@@ -1,6 +1,7 @@
 // lockstep-unmount: see unmount_program.hpp.
 #include <dirent.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include <algorithm>
 #include <array>
@@ -11,6 +12,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "agent/freeze/freeze_record.hpp"
 #include "daemon/services/mounts/device_sync.hpp"
 #include "daemon/services/mounts/file_system_state.hpp"
 #include "daemon/services/mounts/mount_removal.hpp"
@@ -42,6 +44,19 @@ int print(int proc, const removal_report& report) {
     }
     complain(fmt::format("{}", fmt::join(report.refusals, "; ")));
     return report.is_busy ? exit_busy : exit_failed;
+}
+
+// A freeze whose holder lives is left to it.
+int thaw(const std::string& directory, bool only_abandoned) {
+    const owned_fd top(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+    struct stat status = {};
+    const auto record = ::fstat(top.get(), &status) == 0
+                            ? freeze::freeze_record::lock(status.st_dev, {})
+                            : std::nullopt;
+    if (record && (!only_abandoned || record->is_abandoned())) {
+        record->thaw(top.get());
+    }
+    return 0;
 }
 
 // A full file system works, and so does one without O_TMPFILE or a bind mount of a file.
@@ -98,7 +113,11 @@ int main(int argc, char** argv) try {
         return print(proc.get(), mount_removal(proc.get()).remove_mount(std::stoull(objects[0])));
     }
     if ((verb == "reads" || verb == "writes") && objects.size() == 1) {
+        thaw(objects[0], true);
         return test_file_system(objects[0], verb == "writes");
+    }
+    if ((verb == "thaw" || verb == "thaw-abandoned") && objects.size() == 1) {
+        return thaw(objects[0], verb != "thaw");
     }
     if (verb == "repair" && objects.size() == 1) {
         return repair(objects[0]);
@@ -111,7 +130,8 @@ int main(int argc, char** argv) try {
         return synced ? 0 : complain(synced.error().text());
     }
     return complain("usage: lockstep-unmount device DEVICE... | mount ID | sync DEVICE... | "
-                    "reads DIRECTORY | writes DIRECTORY | repair DEVICE | full DIRECTORY...");
+                    "reads DIRECTORY | writes DIRECTORY | thaw DIRECTORY | thaw-abandoned "
+                    "DIRECTORY | repair DEVICE | full DIRECTORY...");
 } catch (const std::exception& problem) {
     std::fprintf(stderr, "lockstep-unmount: %s\n", problem.what());
     return exit_failed;

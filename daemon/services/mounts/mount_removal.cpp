@@ -114,6 +114,9 @@ removal_report mount_removal::remove_devices(const std::vector<std::string>& dev
         })) {
         return {{}, {"the root file system cannot be unmounted"}, false, {}};
     }
+    if (!thaw(*own, is_selected)) {
+        return report_;
+    }
     sync(*own, is_selected);
     if (is_used_with_other_mounts(*own, is_selected)) {
         return report_;
@@ -123,6 +126,28 @@ removal_report mount_removal::remove_devices(const std::vector<std::string>& dev
         remove_in_other_namespaces(*own, is_selected);
     }
     return report_;
+}
+
+// The writers of a frozen file system cannot be killed. After an unmount it would stay frozen, and
+// keep its device open. The holder of a running freeze is one of the users that the caller ends.
+bool mount_removal::thaw(const mount_table& table, const selection& is_selected) {
+    for (const mount_entry& each : table) {
+        if (!is_selected(each) || thawed_.contains(each.device) || !is_visible(each)) {
+            continue;
+        }
+        auto record = freeze::freeze_record::lock(each.device, std::chrono::milliseconds(100));
+        if (!record) {
+            note_users(each);
+            report_.is_busy = true;
+            return refuse(each, "it is frozen for a snapshot");
+        }
+        if (const owned_fd top(::open(each.target.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
+            top.valid()) {
+            record->thaw(top.get());
+            thawed_.emplace(each.device, *std::move(record));
+        }
+    }
+    return true;
 }
 
 // A file system that must stay because it is in use keeps its other mounts, and those below it. The
@@ -149,7 +174,13 @@ removal_report mount_removal::remove_mount(mount_id id) {
     if (!own) {
         return {{}, {own.error().text()}, true, {}};
     }
-    remove_selected(*own, [id](const mount_entry& each) { return each.id == id; });
+    const auto is_last_mount = [&](const mount_entry& each) {
+        return each.id == id && major(each.device) != 0 &&
+               std::ranges::count(*own, each.device, &mount_entry::device) == 1;
+    };
+    if (thaw(*own, is_last_mount)) {
+        remove_selected(*own, [id](const mount_entry& each) { return each.id == id; });
+    }
     return report_;
 }
 
@@ -162,8 +193,10 @@ void mount_removal::remove_in_other_namespaces(const mount_table& own,
         }
         place_ = " in the mount namespace of " + each.description;
         if (const auto table = read_mount_table(proc_)) {
-            sync(*table, is_selected);
-            remove_selected(*table, is_selected);
+            if (thaw(*table, is_selected)) {
+                sync(*table, is_selected);
+                remove_selected(*table, is_selected);
+            }
         } else {
             report_.refusals.push_back(table.error().text() + place_);
             report_.is_busy = true;

@@ -5,10 +5,12 @@
 #pragma once
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "agent/freeze/freeze_record.hpp"
 #include "daemon/services/mounts/mount_table.hpp"
 
 namespace lockstep::mounts {
@@ -31,6 +33,7 @@ public:
 private:
     using selection = std::function<bool(const mount_entry&)>;
 
+    bool thaw(const mount_table& table, const selection& is_selected);
     bool is_used_with_other_mounts(const mount_table& own, const selection& is_selected);
     void remove_in_other_namespaces(const mount_table& own, const selection& is_selected);
     void remove_selected(const mount_table& table, const selection& is_selected);
@@ -45,6 +48,7 @@ private:
     const int proc_;
     std::set<dev_t> file_systems_; // all of whose mounts are to be removed
     std::string place_;            // describes the current namespace; empty for the caller's
+    std::map<dev_t, freeze::freeze_record> thawed_; // their locks keep new freezes away
     removal_report report_;
 };
 

@@ -1,12 +1,16 @@
 // The interface of the program lockstep-unmount, which does all that may wait for a device.
 //
-//   device DEVICE...   Syncs their file systems, and removes all their mounts in all mount
-//                      namespaces, and the mounts below these.
+//   device DEVICE...   Thaws and syncs their file systems, and removes all their mounts in all
+//                      mount namespaces, and the mounts below these.
 //   mount ID           Removes one mount of the caller's namespace, and the mounts below it.
 //   sync DEVICE...     Syncs the file systems on these devices and on those stacked on them, and
 //                      gives up after sync_limit.
 //   reads DIRECTORY    Tests that the file system there can be read.
 //   writes DIRECTORY   Tests that it accepts a new file, which has no name and is gone at once.
+//   thaw DIRECTORY     Thaws the file system there.
+//   thaw-abandoned DIRECTORY
+//                      Does that only if Lockstep has frozen it, and that process is dead. Both
+//                      tests begin with this.
 //   repair DEVICE      Becomes `e2fsck -p` if the file system there is marked for a check.
 //   full DIRECTORY...  Prints a line about the first file system that is full, or nearly so.
 //

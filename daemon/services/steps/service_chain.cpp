@@ -104,6 +104,11 @@ chain_facts service_chain::facts() const {
     for (std::size_t at = 0; at < steps_.size(); ++at) {
         step_facts& step = all.steps.emplace_back(sequence_.at(at));
         step.obstacle = runners_[at]->obstacle();
+        if (std::string hang = runners_[at]->hang();
+            !hang.empty() && step.state == step_state::running) {
+            step.state = step_state::failed;
+            step.problem = std::move(hang);
+        }
         step.was_slow = runners_[at]->was_slow();
         step.progress = runners_[at]->progress();
         step.lease_was_restarted = runners_[at]->lease_was_restarted();

@@ -31,7 +31,7 @@ step_runner::step_runner(qb_loop_t* loop, const service_step& step,
         network_.emplace(*step.address);
     }
     if (const auto* const mount = std::get_if<mount_step>(&step.what)) {
-        mount_check_.emplace(loop, *mount, [this](const std::string& failure) {
+        mount_check_.emplace(loop, *mount, step.monitor_limit, [this](const std::string& failure) {
             tell({failure.empty() ? kind::done : kind::failed, failure});
         });
         mount_stop_.emplace(loop, step, chain, slot_,
@@ -288,8 +288,25 @@ void step_runner::run_mount(const mount_step& mount) {
         // mount also fails if it has mounted, but cannot note that in a full /run.
         const bool is_mounted =
             end.how.exit_code.value_or(0) != 0 && look_at_mount(mount).state.how == kind::done;
-        tell(is_mounted ? step_end{kind::done, {}} : end_of(step_, what_, end));
+        const step_end how = is_mounted ? step_end{kind::done, {}} : end_of(step_, what_, end);
+        if (how.how == kind::done && releases_device(step_, chain_)) {
+            thaw_new_mount(mount);
+        } else {
+            tell(how);
+        }
     });
+}
+
+// A file system that was unmounted while frozen is still frozen at its next mount. If the thaw
+// fails, the monitor reports that.
+void step_runner::thaw_new_mount(const mount_step& mount) {
+    slot_.run({{daemon::helper_program("lockstep-unmount"), "thaw", mount.directory},
+               {},
+               {},
+               answers_within},
+              [this](const program_slot::program_end&) {
+                  tell({kind::done, {}});
+              });
 }
 
 } // namespace lockstep::services

@@ -40,6 +40,8 @@ public:
     const std::string& obstacle() const { return obstacle_; }
     // What an agent says while its start waits; empty otherwise.
     std::string progress() const;
+    // Why the step does not work although it is not to be restarted; empty otherwise.
+    std::string hang() const { return mount_check_ ? mount_check_->hang() : ""; }
     bool was_slow() const { return slow_monitor_.is_recent(); }
     bool lease_was_restarted() const { return guard_ && guard_->was_restarted(); }
 
@@ -56,6 +58,7 @@ private:
     void monitor_mount(const mount_step& mount);
     void start_mount(const mount_step& mount);
     void run_mount(const mount_step& mount);
+    void thaw_new_mount(const mount_step& mount);
     void finish_failed_start(const step_end& how);
 
     const service_step& step_;

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 from harness import TREE
-from harness.checks import expect, has, same, until
+from harness.checks import ended, expect, has, same, until
 from harness.real_services import PSQL, PostgreSQL
 from harness.runner import main, run_scenarios
 from harness.servers import server_cluster
@@ -62,10 +62,51 @@ def the_primary_thaws_without_its_caller(site):
     site.until_safe("db")
 
 
+def an_existing_backup_finds_the_real_files_and_never_the_stale_ones(site):
+    backup = "tar -c /var/lib/postgresql 2>/dev/null | tar -t"
+    site.alpha.shell("touch /var/lib/postgresql/after-add")
+    has(site.alpha.shell(backup), "after-add", "PG_VERSION")
+    site.alpha.run("systemd-run", "--unit=login", "--working-directory=/var/lib/postgresql", "sleep", "600")
+    site.alpha.run("lockstep", "evict", "db", seconds=120)
+    site.until_safe("db")
+    has(site.beta.shell(f"{RESTIC} backup -q /var/lib/postgresql && {RESTIC} ls latest"), "after-add", "PG_VERSION")
+    same([each for each in site.alpha.shell(backup).split() if not each.endswith("/")], [])
+    site.beta.run("lockstep", "evict", "db", seconds=120)
+    site.until_safe("db")
+    expect("force" not in site.alpha.run("lockstep", "history"), "a move needed force")
+
+
+def a_failed_snapshot_adds_no_backup(site):
+    before = site.beta.shell(f"{RESTIC} list snapshots")
+    ended(site.beta.try_run("lockstep", "snapshot", "db", "--room", "1", "--", "sh", "-c",
+                            f"while [ -z \"$(journalctl -t lockstep-db -g 'Snapshot .* has failed' -q)\" ]; do sleep 0.2; done; exec {RESTIC} backup --force .",
+                            seconds=240), 125, "its room is used up")
+    same(site.beta.shell(f"{RESTIC} unlock -q; {RESTIC} list snapshots"), before)
+    site.alpha.run("systemctl", "stop", "load")
+
+
+FREEZE = "coproc { exec /usr/lib/lockstep/lockstep-setup freeze db; }; read -r <&${COPROC[0]}; "
+
+
+def the_monitor_thaws_when_all_processes_of_a_freeze_are_killed(site):
+    site.alpha.shell(FREEZE + "all=$(pgrep -f 'lockstep-setu[p] freeze d[b]$'); kill -STOP $(echo $all | cut -d ' ' -f -2); kill -KILL $all")
+    site.alpha.run("touch", "/srv/db/thawed-by-the-monitor", seconds=30)
+    site.until_safe("db")
+
+
+def a_frozen_file_system_is_not_safe(site):
+    site.alpha.run("fsfreeze", "-f", "/srv/db")
+    site.until_verdict("db", "Not safe.*has not answered.*fsfreeze --unfreeze /srv/db", site.gamma)
+    site.alpha.run("fsfreeze", "-u", "/srv/db")
+    site.until_safe("db")
+
+
 def run():
     with server_cluster("backup", sys.argv[1]) as site:
-        failed = run_scenarios([a_backup_under_load_has_every_row_that_was_committed_before, a_standby_freezes_the_primary,
-                                the_primary_thaws_without_its_caller], site, is_story=True)
+        failed = run_scenarios([a_backup_under_load_has_every_row_that_was_committed_before, a_failed_snapshot_adds_no_backup,
+                                an_existing_backup_finds_the_real_files_and_never_the_stale_ones, a_standby_freezes_the_primary,
+                                the_primary_thaws_without_its_caller, the_monitor_thaws_when_all_processes_of_a_freeze_are_killed,
+                                a_frozen_file_system_is_not_safe], site, is_story=True)
         if failed:
             site.tell_all()
         return 1 if failed else 0

@@ -10,7 +10,7 @@ import sys
 
 from harness.checks import ended, expect, has, refused, same, until
 from harness.corosync import Lines
-from harness.life_cycle import ADD, new_site
+from harness.life_cycle import ADD, RECIPE, new_site
 from harness.matrix.monitors import GET
 from harness.runner import main, run_scenarios
 from harness.servers import SERVICE_ADDRESS
@@ -57,7 +57,8 @@ def rehearsing(site):
 
 def the_service_is_added(site):
     site.set_up()
-    site.start_server()
+    # The monitor would report the freeze below.
+    site.start_server(recipe=RECIPE.replace("ext4;", "ext4 { monitor-interval 0; }"))
     site.alpha.run(*ADD, seconds=240)
     site.check_records()
     site.writer.kill()

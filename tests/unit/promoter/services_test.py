@@ -331,6 +331,44 @@ def a_stop_ends_though_writes_are_frozen(bench):
     equal(os.path.ismount(inner), False)
 
 
+def freeze(bench, directory):
+    """Also after a failure of the test, no process stays in state D."""
+    device = run("findmnt", "-no", "SOURCE", directory).strip()
+    bench.cleanup.callback(subprocess.run, ["unshare", "--mount", "sh", "-c", f"mount {device} /srv; fsfreeze -u /srv"],
+                           check=False, stderr=subprocess.DEVNULL)
+    run("fsfreeze", "--freeze", directory)
+
+
+def takes_writes(directory):
+    writer = subprocess.Popen(["touch", f"{directory}/written"])
+    until(lambda: writer.poll() == 0, "a write ends", 10)
+
+
+def a_stop_thaws_the_file_system(bench):
+    chain, device, data = bench.mounted()
+    freeze(bench, data)
+    equal(chain.ask("stop"), "stopped")
+    equal(is_released(device), True)
+
+
+def a_start_thaws_a_file_system_that_was_unmounted_frozen(bench):
+    device, data = bench.disk(), f"{bench.path}/data"
+    run("mount", "--mkdir", device, data)
+    freeze(bench, data)
+    run("umount", data)
+    equal(bench.chain(f"mount {device} {data} ext4;").ask("start 0"), "running")
+    takes_writes(data)
+
+
+def a_frozen_file_system_is_shown_as_failed_and_not_restarted(bench):
+    chain, _, data = bench.mounted("monitor-limit 2; unit a.service;")
+    freeze(bench, data)
+    until(lambda: "failed restarts=0 the file system has not answered" in chain.facts()[0], chain.facts, 10)
+    run("fsfreeze", "--unfreeze", data)
+    until(lambda: chain.facts()[0].endswith("running restarts=0"), chain.facts, 10)
+    equal(bench.asked(), ["start a.service"])
+
+
 def a_stop_does_not_wait_for_a_hanging_start(bench):
     chain = bench.chain("""command slow { start "echo begun; sleep 1000"; stop true;
                                           monitor "exit 1"; }""")
@@ -562,7 +600,8 @@ TESTS = [a_whole_chain_goes_up_and_down, a_restarted_daemon_starts_and_stops_not
          what_waits_for_the_settling_time_waits, a_dead_service_is_restarted_and_then_given_up,
          a_unit_that_stands_for_others_is_judged_by_them,
          one_that_fails_to_start_is_named_with_its_reason, a_hanging_command_is_killed_at_its_limit,
-         a_stop_ends_though_writes_are_frozen,
+         a_stop_ends_though_writes_are_frozen, a_stop_thaws_the_file_system,
+         a_start_thaws_a_file_system_that_was_unmounted_frozen, a_frozen_file_system_is_shown_as_failed_and_not_restarted,
          a_stop_does_not_wait_for_a_hanging_start, what_agents_say_is_understood,
          users_of_a_busy_mount_are_told_and_killed, a_busy_mount_may_be_left_to_people,
          a_mount_that_is_no_good_any_more_is_seen, a_file_system_that_was_shut_down_is_mounted_anew,
