@@ -125,7 +125,14 @@ public:
         io_uring_sqe_set_data(last_started_, &on);
     }
 
-    void hand_to_worker() override { last_started_->flags |= IOSQE_ASYNC; }
+    // Before Linux 5.16 a worker blocks in a send, so a peer that does not read would hold it. The
+    // first feature after that change stands for it.
+    void hand_to_worker() override {
+        if (last_started_->opcode != IORING_OP_SENDMSG ||
+            (ring_.features & IORING_FEAT_CQE_SKIP) != 0) {
+            last_started_->flags |= IOSQE_ASYNC;
+        }
+    }
 
     void cancel(completion& target) override {
         io_uring_sqe* const sqe = entry();

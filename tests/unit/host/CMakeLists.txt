@@ -4,6 +4,7 @@ foreach(test event_loop keeper log helper link_setup link_meeting peer_link disk
   lockstep_test(host_${test}_test SOURCES ${test}_test.cpp DEPENDS kernel/host kernel/base)
 endforeach()
 lockstep_test(host_link_options_test APART SOURCES link_options_test.cpp DEPENDS kernel/host kernel/base)
+lockstep_test(host_old_uring_test APART SOURCES old_uring_test.cpp DEPENDS kernel/host kernel/base)
 # The same rules hold for the loop's other backend.
 foreach(test event_loop keeper log link_meeting peer_link disk disk_blocks link_filters memory_growth worker_thread)
   add_test(NAME host_${test}_without_io_uring COMMAND ${LOCKSTEP_WITHOUT_IO_URING} $<TARGET_FILE:host_${test}_test>)
