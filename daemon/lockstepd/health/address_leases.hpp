@@ -2,6 +2,7 @@
 // that long after its loss.
 #pragma once
 
+#include "daemon/base/loop/timer.hpp"
 #include "daemon/resource/local_resources.hpp"
 #include "daemon/services/steps/address_filter.hpp"
 
@@ -13,7 +14,10 @@ public:
     void add_to(supervision::node_health& own, const daemon::local_resources& resources) const;
 
 private:
-    const result<> means_ = services::address_filter::try_out();
+    const result<>& means() const;
+
+    mutable result<> means_ = services::address_filter::try_out();
+    mutable arbiter::instant tried_at_ = daemon::boot_time();
 };
 
 } // namespace lockstep::probes

@@ -3,10 +3,8 @@
 #include <arpa/inet.h>
 #include <linux/bpf.h>
 #include <linux/if_ether.h>
-#include <linux/pkt_sched.h>
 #include <net/if.h>
 #include <sched.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -14,6 +12,7 @@
 #include <cstring>
 #include <fcntl.h>
 #include <fstream>
+#include <set>
 #include <utility>
 #include <vector>
 
@@ -27,29 +26,12 @@ namespace lockstep::services {
 namespace {
 
 // Of linux/pkt_cls.h, which is no valid C++ in Linux 6.12.
-constexpr int program_attribute = 6;
-constexpr int name_attribute = 7;
-constexpr int flags_attribute = 8;
-constexpr int gives_verdict = 1;
 constexpr int verdict_go_on = -1;
 constexpr int verdict_drop = 2;
 
 using settings::ip_address;
 
-constexpr std::string_view filter_name = "lockstep";
-// An earlier filter that accepts a packet would hide it from this one.
-constexpr std::uint32_t first_priority = 1;
-constexpr int loopback_interface = 1;
-
-int bpf(bpf_cmd command, bpf_attr& arguments) {
-    return static_cast<int>(::syscall(SYS_bpf, command, &arguments, sizeof arguments));
-}
-
-bpf_attr no_arguments() {
-    bpf_attr made;
-    std::memset(&made, 0, sizeof made); // the kernel checks the whole union
-    return made;
-}
+constexpr int load_attempts = 10;
 
 std::uint64_t pointer_to(const void* object) {
     return reinterpret_cast<std::uintptr_t>(object);
@@ -171,26 +153,17 @@ std::int64_t boot_time_offset() {
     return 0;
 }
 
-std::uint32_t handle_of(const ip_address& address) {
+std::uint32_t key_of(const ip_address& address) {
     return std::max(crc32c(std::as_bytes(std::span(address.bytes))), 1U);
 }
 
-netlink_request about_filter(std::uint16_t type, int flags, int interface, std::uint32_t handle) {
-    tcmsg head = {};
-    head.tcm_ifindex = interface;
-    head.tcm_handle = handle;
-    head.tcm_parent = TC_H_MAKE(TC_H_CLSACT, TC_H_MIN_EGRESS);
-    head.tcm_info = TC_H_MAKE(first_priority << 16U, htons(ETH_P_ALL));
-    return netlink_request(type, flags, head).text(TCA_KIND, "bpf");
-}
-
-// It fails if the interface has an ingress qdisc, which would take the filter for its ingress.
-int add_qdisc(int interface) {
-    tcmsg head = {};
-    head.tcm_ifindex = interface;
-    head.tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0);
-    head.tcm_parent = TC_H_CLSACT;
-    return netlink_request(RTM_NEWQDISC, NLM_F_CREATE, head).text(TCA_KIND, "clsact").send();
+// The kernel's verifier gives up when a signal is pending.
+int load_program(bpf_attr& program) {
+    int loaded = call_bpf(BPF_PROG_LOAD, program);
+    for (int attempt = 1; loaded < 0 && errno == EAGAIN && attempt < load_attempts; ++attempt) {
+        loaded = call_bpf(BPF_PROG_LOAD, program);
+    }
+    return loaded;
 }
 
 // Any interface may answer ARP for the address, except a port of a bridge or a bond.
@@ -200,7 +173,7 @@ std::set<int> interfaces_that_may_answer() {
         ifinfomsg link = {};
         std::memcpy(&link, answer.data(), std::min(sizeof link, answer.size()));
         if ((link.ifi_flags & IFF_LOOPBACK) == 0 &&
-            !has_attribute(answer, sizeof link, IFLA_MASTER)) {
+            !find_attribute(answer, sizeof link, IFLA_MASTER)) {
             all.insert(link.ifi_index);
         }
     });
@@ -209,27 +182,28 @@ std::set<int> interfaces_that_may_answer() {
 
 } // namespace
 
-result<address_filter> address_filter::load(const ip_address& address) {
+result<address_filter> address_filter::load(const ip_address& address, egress_hook hook) {
     address_filter made;
-    made.handle_ = handle_of(address);
+    made.hook_ = hook;
+    made.key_ = key_of(address);
     made.clock_offset_ = boot_time_offset();
-    bpf_attr map = no_arguments();
+    bpf_attr map = empty_bpf_arguments();
     map.map_type = BPF_MAP_TYPE_ARRAY;
     map.key_size = sizeof(std::uint32_t);
     map.value_size = sizeof(std::uint64_t);
     map.max_entries = 1;
-    made.deadline_.reset(bpf(BPF_MAP_CREATE, map));
+    made.deadline_.reset(call_bpf(BPF_MAP_CREATE, map));
     if (!made.deadline_.valid()) {
         return fail_errno(errno, "cannot create a BPF map");
     }
     const std::vector<bpf_insn> code = program_for(address, made.deadline_.get());
-    bpf_attr program = no_arguments();
+    bpf_attr program = empty_bpf_arguments();
     program.prog_type = BPF_PROG_TYPE_SCHED_CLS;
     program.insn_cnt = static_cast<std::uint32_t>(code.size());
     program.insns = pointer_to(code.data());
     program.license = pointer_to("GPL");
-    filter_name.copy(program.prog_name, sizeof program.prog_name - 1);
-    made.program_.reset(bpf(BPF_PROG_LOAD, program));
+    egress_program_name(made.key_).copy(program.prog_name, sizeof program.prog_name - 1);
+    made.program_.reset(load_program(program));
     if (!made.program_.valid()) {
         return fail_errno(errno, "cannot load a BPF program");
     }
@@ -239,40 +213,22 @@ result<address_filter> address_filter::load(const ip_address& address) {
 void address_filter::set_deadline(std::uint64_t when) const {
     const std::uint32_t key = 0;
     when -= static_cast<std::uint64_t>(clock_offset_);
-    bpf_attr update = no_arguments();
+    bpf_attr update = empty_bpf_arguments();
     update.map_fd = static_cast<std::uint32_t>(deadline_.get());
     update.key = pointer_to(&key);
     update.value = pointer_to(&when);
-    bpf(BPF_MAP_UPDATE_ELEM, update); // after a failure the earlier deadline holds
+    call_bpf(BPF_MAP_UPDATE_ELEM, update); // after a failure the earlier deadline holds
 }
 
-int address_filter::attach_to(int interface) {
-    const bool is_known = attached_.contains(interface);
-    if (is_known && about_filter(RTM_GETTFILTER, 0, interface, handle_).send() == 0) {
-        return 0;
-    }
-    if (const int code = add_qdisc(interface); code != 0) {
-        return code;
-    }
-    const int code = about_filter(RTM_NEWTFILTER, NLM_F_CREATE | NLM_F_REPLACE, interface, handle_)
-                         .rest_is_nested(TCA_OPTIONS)
-                         .number(program_attribute, static_cast<std::uint32_t>(program_.get()))
-                         .text(name_attribute, filter_name)
-                         .number(flags_attribute, gives_verdict)
-                         .send();
-    if (code == 0) {
-        attached_.insert(interface);
-    }
-    return code;
+int address_filter::attach_to(int interface) const {
+    return attach_at_egress(hook_, interface, key_, program_.get());
 }
 
-result<> address_filter::attach(const std::string& interface) {
+result<> address_filter::attach(const std::string& interface) const {
     const int own =
         static_cast<int>(::if_nametoindex(interface.substr(0, interface.find(':')).c_str()));
     const int code = attach_to(own);
-    const std::set<int> all = interfaces_that_may_answer();
-    std::erase_if(attached_, [&](int each) { return each != own && !all.contains(each); });
-    for (const int each : all) {
+    for (const int each : interfaces_that_may_answer()) {
         if (each != own) {
             attach_to(each);
         }
@@ -284,12 +240,12 @@ void address_filter::remove(const ip_address& address) {
     netlink_request(RTM_GETLINK, NLM_F_DUMP, ifinfomsg{}).send([&address](const_byte_span answer) {
         ifinfomsg link = {};
         std::memcpy(&link, answer.data(), std::min(sizeof link, answer.size()));
-        about_filter(RTM_DELTFILTER, 0, link.ifi_index, handle_of(address)).send();
+        detach_from_egress(link.ifi_index, key_of(address));
     });
 }
 
 result<> address_filter::try_out() {
-    return load({}).and_then([](address_filter filter) {
+    return load({}).and_then([](const address_filter& filter) {
         // The trial has a network namespace of its own, so the host's interfaces stay as they are.
         const owned_fd home(::open("/proc/thread-self/ns/net", O_RDONLY | O_CLOEXEC));
         if (!home.valid() || ::setns(home.get(), CLONE_NEWNET) != 0 ||

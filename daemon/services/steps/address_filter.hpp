@@ -8,10 +8,10 @@
 
 #include <chrono>
 #include <cstdint>
-#include <set>
 #include <string>
 
 #include "daemon/config/ip_address.hpp"
+#include "daemon/services/steps/egress_hook.hpp"
 #include "kernel/base/error.hpp"
 #include "kernel/base/owned_fd.hpp"
 
@@ -19,28 +19,28 @@ namespace lockstep::services {
 
 class address_filter {
 public:
-    static result<address_filter> load(const settings::ip_address& address);
+    static result<address_filter> load(const settings::ip_address& address,
+                                       egress_hook hook = best_egress_hook());
 
     // By CLOCK_BOOTTIME, in nanoseconds. It waits for no lock, and any thread may call it.
     void set_deadline(std::uint64_t when) const;
-    // Call it again for new interfaces, and for those whose filters were flushed. Only a failure at
-    // `interface`, which has the address, is an error.
-    result<> attach(const std::string& interface);
+    // Call it again for new interfaces, and where the filter was flushed or displaced. Only a
+    // failure at `interface`, which has the address, is an error.
+    result<> attach(const std::string& interface) const;
 
-    // The empty clsact qdiscs stay, as other filters may be about to use them.
     static void remove(const settings::ip_address& address);
     // Whether this kernel and this process have the means.
     static result<> try_out();
 
 private:
     address_filter() = default;
-    int attach_to(int interface);
+    int attach_to(int interface) const;
 
-    std::uint32_t handle_ = 0;
+    egress_hook hook_ = egress_hook::tcx;
+    std::uint32_t key_ = 0;
     std::int64_t clock_offset_ = 0; // of this process's time namespace, which BPF does not see
     owned_fd deadline_;
     owned_fd program_;
-    std::set<int> attached_; // the other interfaces may have the filter of an earlier process
 };
 
 } // namespace lockstep::services

@@ -79,14 +79,24 @@ int netlink_request::send(const std::function<void(const_byte_span)>& take) {
     }
 }
 
-bool has_attribute(const_byte_span payload, std::size_t head_bytes, std::uint16_t attribute) {
+std::optional<const_byte_span> find_attribute(const_byte_span payload, std::size_t head_bytes,
+                                              std::uint16_t attribute) {
     for (std::size_t at = NLMSG_ALIGN(head_bytes);;) {
         const auto head = head_at<rtattr>(payload, at);
-        if (head.rta_len < sizeof head || head.rta_type == attribute) {
-            return head.rta_len >= sizeof head;
+        if (head.rta_len < sizeof head || head.rta_len > payload.size() - at) {
+            return std::nullopt;
+        }
+        if ((head.rta_type & NLA_TYPE_MASK) == attribute) {
+            return payload.subspan(at + sizeof head, head.rta_len - sizeof head);
         }
         at += RTA_ALIGN(head.rta_len);
     }
+}
+
+std::optional<std::uint32_t> find_number(const_byte_span payload, std::size_t head_bytes,
+                                         std::uint16_t attribute) {
+    const auto value = find_attribute(payload, head_bytes, attribute);
+    return value ? std::optional(head_at<std::uint32_t>(*value, 0)) : std::nullopt;
 }
 
 } // namespace lockstep::services

@@ -38,6 +38,10 @@ private:
     std::optional<std::size_t> nested_at_;
 };
 
-bool has_attribute(const_byte_span payload, std::size_t head_bytes, std::uint16_t attribute);
+// The value of an attribute in an answer, whose attributes follow a head of that size.
+std::optional<const_byte_span> find_attribute(const_byte_span payload, std::size_t head_bytes,
+                                              std::uint16_t attribute);
+std::optional<std::uint32_t> find_number(const_byte_span payload, std::size_t head_bytes,
+                                         std::uint16_t attribute);
 
 } // namespace lockstep::services
