@@ -12,6 +12,11 @@ std::optional<ip_address> ip_address::from_text(const std::string& text) {
                : std::nullopt;
 }
 
+std::string ip_address::text() const {
+    std::array<char, INET6_ADDRSTRLEN> made{};
+    return ::inet_ntop(is_ipv6 ? AF_INET6 : AF_INET, bytes.data(), made.data(), made.size());
+}
+
 ip_address ip_address::first(unsigned prefix) const {
     ip_address made = *this;
     for (unsigned bit = prefix; bit < bits(); ++bit) {

@@ -15,6 +15,7 @@ struct ip_address {
     // None for a host name. A zone, as in "fe80::1%eth0", is ignored.
     static std::optional<ip_address> from_text(const std::string& text);
 
+    std::string text() const;
     unsigned bits() const { return is_ipv6 ? 128 : 32; }
     // The first and the last address of its network with that prefix length.
     ip_address first(unsigned prefix) const;

@@ -230,6 +230,7 @@ result<> read_address(const statement& of, const std::string& resource, service_
     }
     if (is_six) {
         agent.parameters.emplace_back("noprefixroute", "true"); // see address_network.hpp
+        agent.parameters.emplace_back("preferred_lft", "0");    // see address_source.hpp
     }
     step.what = std::move(agent);
     return {};

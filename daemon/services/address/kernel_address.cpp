@@ -5,9 +5,12 @@
 #include <linux/rtnetlink.h>
 #include <net/if.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <utility>
+
+#include "daemon/services/steps/netlink_request.hpp"
 
 namespace lockstep::daemon {
 
@@ -37,6 +40,20 @@ bool kernel_address::is_present() const {
     return found;
 }
 
+bool kernel_address::is_tentative() const {
+    ifaddrmsg head = {};
+    head.ifa_family = AF_INET6;
+    head.ifa_index = ::if_nametoindex(interface_.c_str());
+    if (family_ == AF_INET6) {
+        services::netlink_request(RTM_GETADDR, 0, head)
+            .bytes(IFA_ADDRESS, bytes_)
+            .send([&head](const_byte_span answer) {
+                std::memcpy(&head, answer.data(), std::min(sizeof head, answer.size()));
+            });
+    }
+    return (head.ifa_flags & IFA_F_TENTATIVE) != 0;
+}
+
 result<> kernel_address::set_lifetime(std::chrono::seconds lifetime) {
     struct {
         nlmsghdr header;
@@ -55,8 +72,8 @@ result<> kernel_address::set_lifetime(std::chrono::seconds lifetime) {
     request.address.ifa_prefixlen = static_cast<std::uint8_t>(prefix_);
     request.address.ifa_index = ::if_nametoindex(interface_.c_str());
     request.times_header = {RTA_LENGTH(sizeof request.times), IFA_CACHEINFO};
-    request.times.ifa_prefered = request.times.ifa_valid =
-        static_cast<std::uint32_t>(lifetime.count());
+    request.times.ifa_valid = static_cast<std::uint32_t>(lifetime.count());
+    request.times.ifa_prefered = family_ == AF_INET6 ? 0 : request.times.ifa_valid;
     request.flags_header = {RTA_LENGTH(sizeof request.flags), IFA_FLAGS};
     // Otherwise the node's route to its IPv6 network would get this lifetime too.
     request.flags = family_ == AF_INET6 ? IFA_F_NOPREFIXROUTE : 0;
@@ -75,6 +92,17 @@ result<> kernel_address::set_lifetime(std::chrono::seconds lifetime) {
                           interface_);
     }
     return {};
+}
+
+result<> kernel_address::move_to_end(std::chrono::seconds lifetime) {
+    ifaddrmsg head = {};
+    head.ifa_family = static_cast<std::uint8_t>(family_);
+    head.ifa_index = ::if_nametoindex(interface_.c_str());
+    // After a failure the address stays where it is, and the verdict names what that endangers.
+    services::netlink_request(RTM_DELADDR, 0, head)
+        .bytes(IFA_LOCAL, std::span(bytes_).first(size()))
+        .send();
+    return set_lifetime(lifetime);
 }
 
 } // namespace lockstep::daemon

@@ -16,8 +16,14 @@ public:
     kernel_address(const std::string& text, unsigned prefix, std::string interface);
 
     bool is_present() const;
-    // Adds the address if it is missing.
+    // IPv6 looks for a duplicate first.
+    bool is_tentative() const;
+    // Adds the address if it is missing. An IPv6 address is deprecated, so that the kernel does not
+    // choose it as a source.
     result<> set_lifetime(std::chrono::seconds lifetime);
+    // Adds it again behind the other addresses of its subnet. Connections go on. The interface must
+    // have promote_secondaries, or the kernel deletes those addresses.
+    result<> move_to_end(std::chrono::seconds lifetime);
 
 private:
     std::size_t size() const;

@@ -8,6 +8,7 @@
 #include <netpacket/packet.h>
 #include <sys/ioctl.h>
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cerrno>
@@ -20,6 +21,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/services/steps/address_claims.hpp"
 #include "daemon/services/steps/address_filter.hpp"
 #include "daemon/services/steps/netlink_request.hpp"
 #include "kernel/base/owned_fd.hpp"
@@ -66,6 +68,17 @@ std::optional<std::vector<local_address>> local_addresses() {
     return all;
 }
 
+static bool share_subnet(const local_address& one, const local_address& other) {
+    return one.prefix == other.prefix && one.covers(other.address) &&
+           one.interface() == other.interface();
+}
+
+bool is_first_of_subnet(const local_address& one, const std::vector<local_address>& all) {
+    return std::ranges::find_if(all, [&one](const local_address& each) {
+               return share_subnet(one, each);
+           })->address == one.address;
+}
+
 bool has_carrier(const std::string& interface) {
     const owned_fd socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
     ifreq request = {};
@@ -103,6 +116,15 @@ result<> address_network::prepare() const {
     return has_route().and_then([this](bool has_one) {
         return has_one ? result<>() : change_route(RTM_NEWROUTE, NLM_F_CREATE, EEXIST);
     });
+}
+
+bool address_network::displaces_own_address() const {
+    const auto all = local_addresses().value_or(std::vector<local_address>{});
+    const auto service = std::ranges::find(all, ip_, &local_address::address);
+    return !ip_.is_ipv6 && service != all.end() && is_first_of_subnet(*service, all) &&
+           std::any_of(service + 1, all.end(), [&](const local_address& each) {
+               return share_subnet(*service, each) && !is_claimed(each.address.text());
+           });
 }
 
 result<> address_network::release() const {

@@ -20,7 +20,15 @@ struct local_address {
     settings::ip_address address;
     std::string label; // "eth0:1" is eth0 with a label
     unsigned prefix = 0;
+
+    std::string interface() const { return label.substr(0, label.find(':')); }
+    bool covers(const settings::ip_address& other) const {
+        return address.first(prefix) == other.first(prefix);
+    }
 };
+
+// In IPv4, the first address of a subnet is the source for all of it. `one` is an element of `all`.
+bool is_first_of_subnet(const local_address& one, const std::vector<local_address>& all);
 
 // None: the kernel's list cannot be read at present.
 std::optional<std::vector<local_address>> local_addresses();
@@ -39,6 +47,8 @@ public:
     result<> prepare() const;
     // Before the address is deleted.
     result<> prepare_removal() const { return ip_.is_ipv6 ? result<>() : promote_secondaries(); }
+    // Whether this IPv4 address is the first of its subnet, and the node has its own one there.
+    bool displaces_own_address() const;
     // Removes the route and the filter. promote_secondaries stays for the other service addresses.
     result<> release() const;
     // Sends a gratuitous ARP request. IPaddr2 does that too, but not if /run is full.

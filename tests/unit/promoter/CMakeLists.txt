@@ -2,6 +2,7 @@ lockstep_test(promoter_settings_test SOURCES service_settings_test.cpp DEPENDS d
 lockstep_test(promoter_sequence_test SOURCES step_sequence_test.cpp DEPENDS daemon/services/steps)
 lockstep_test(promoter_check_test SOURCES step_check_test.cpp DEPENDS daemon/services/steps)
 lockstep_test(address_filter_test APART SOURCES address_filter_test.cpp DEPENDS daemon/services/steps)
+lockstep_test(address_source_test SOURCES address_source_test.cpp DEPENDS daemon/services/steps)
 
 # Real mounts, agents and addresses, as the installed daemon has them.
 if(NOT LOCKSTEP_SANITIZE)
