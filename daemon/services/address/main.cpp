@@ -1,4 +1,4 @@
-// lockstep-address LOCK_FILE RESOURCE ADDRESS PREFIX INTERFACE [LEASE_MS]: see
+// lockstep-address LOCK_FILE RESOURCE ADDRESS PREFIX INTERFACE [LEASE_MS [before-agent]]: see
 // daemon/services/steps/address_guard.hpp.
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -23,6 +23,10 @@ using namespace lockstep;
 using namespace std::chrono_literals;
 using std::chrono::nanoseconds;
 
+constexpr std::chrono::seconds proof_awaited_for{1};
+// The daemon may die before it has called the agent, and the next one takes the step for started.
+constexpr std::chrono::seconds agent_awaited_for{5};
+
 nanoseconds now() {
     return nanoseconds(daemon::boot_time());
 }
@@ -34,10 +38,24 @@ public:
     guard(services::service_address wanted, std::chrono::milliseconds lease, int lock_file)
         : wanted_(std::move(wanted)), lease_(lease), lock_file_(lock_file) {}
 
-    result<> start() {
-        if (filter_) {
-            filter_->set_deadline(daemon::boot_time()); // silent until there is a proof
+    // The filter is in place before the agent adds and announces the address. False: the engine has
+    // given no proof, so the agent must not run.
+    bool start_before_agent() {
+        for (const nanoseconds limit = now() + proof_awaited_for; !renew_lease();) {
+            if (now() >= limit) {
+                return false;
+            }
+            ::usleep(20'000);
         }
+        const result<> attached = attach_filter();
+        // If no interface is in its network yet, all of them have got the filter.
+        note_filter(filter_ && network_.find_interface().empty() ? result<>() : attached);
+        agent_awaited_until_ = now() + agent_awaited_for;
+        return true;
+    }
+
+    result<> start() {
+        set_deadline(now()); // silent until there is a proof
         const bool is_confirmed = renew_lease();
         note_filter(attach_filter());
         return is_confirmed || address_.is_present()
@@ -47,7 +65,7 @@ public:
 
     bool note_round() {
         record_.last_round = std::chrono::steady_clock::now();
-        record_.writer = ::getpid();
+        record_.writer = record_.writer_from_0_5 = ::getpid();
         record_.lease_ms = static_cast<std::uint32_t>(lease_.count());
         const nanoseconds time = record_.last_round.time_since_epoch();
         const std::array<timespec, 2> times = {{{0, UTIME_OMIT}, {time / 1s, (time % 1s).count()}}};
@@ -77,7 +95,14 @@ public:
                 if (it.filter) {
                     note_filter(*it.filter);
                 }
-                network_round.set(is_reachable_ ? 750ms : 100ms);
+                if (agent_awaited_until_ && deadline_ < now()) {
+                    set_deadline(now()); // the filter drops only for a while, and the agent is late
+                }
+                if (!filter_) { // the cause may have passed
+                    filter_ = load_filter();
+                    set_deadline(deadline_);
+                }
+                network_round.set(is_reachable_ ? 750ms : agent_awaited_until_ ? 20ms : 100ms);
             };
             if (call.run([this, at = proven_at_] { return renew_lifetime(at); }, take) != 0) {
                 take(renew_lifetime(proven_at_));
@@ -100,17 +125,27 @@ private:
         if (!daemon::is_still_primary(wanted_.resource)) {
             return false;
         }
-        if (filter_) {
-            const nanoseconds usable = nanoseconds(lease_) / 8 * 7; // clocks may run apart
-            filter_->set_deadline(static_cast<std::uint64_t>((asked + usable).count()));
-        }
+        set_deadline(asked + nanoseconds(lease_) / 8 * 7); // clocks may run apart
         proven_at_ = asked;
         return true;
     }
 
+    result<services::address_filter> load_filter() const {
+        return services::address_filter::load(
+            settings::ip_address::from_text(wanted_.address).value_or(settings::ip_address{}));
+    }
+
+    void set_deadline(nanoseconds when) {
+        deadline_ = when;
+        if (filter_) {
+            filter_->set_deadline(static_cast<std::uint64_t>(when.count()));
+        }
+    }
+
     result<> attach_filter() {
-        return filter_.and_then(
-            [this](services::address_filter& it) { return it.attach(network_.find_interface()); });
+        return filter_.and_then([this](const services::address_filter& it) {
+            return it.attach(network_.find_interface());
+        });
     }
 
     void note_filter(const result<>& done) {
@@ -121,6 +156,20 @@ private:
         }
     }
 
+    // A lifetime would hide from the agent that the kernel has found a duplicate of the address.
+    bool take_over_from_agent(bool is_confirmed) {
+        const bool is_late = now() >= *agent_awaited_until_;
+        const std::string interface = network_.find_interface();
+        address_ = {wanted_.address, wanted_.prefix, interface};
+        if (address_.is_present() ? address_.is_tentative() && !is_late
+                                  : !is_late || !is_confirmed) {
+            return false;
+        }
+        network_ = services::address_network({{}, wanted_.address, wanted_.prefix, interface});
+        agent_awaited_until_.reset();
+        return true;
+    }
+
     // It shares only the filter with the loop, which sets the deadline in a map of the kernel.
     network_outcome renew_lifetime(nanoseconds proven_at) {
         network_outcome made;
@@ -128,10 +177,19 @@ private:
         const auto left = std::chrono::floor<std::chrono::seconds>(
             services::address_renewed_within + services::address_lifetime - age);
         const bool is_confirmed = age < lease_ && left > 0s;
+        const bool was_awaited = agent_awaited_until_.has_value();
+        if (was_awaited && !take_over_from_agent(is_confirmed)) {
+            return made;
+        }
         if (is_confirmed) {
             made.filter = attach_filter();
             made.has_failed = !address_.set_lifetime(left);
-            (void)network_.prepare(); // the daemon's monitor does the same, and logs an error
+            // The daemon's monitor prepares too, and logs an error.
+            if (network_.prepare() && network_.displaces_own_address()) {
+                made.has_failed = !address_.move_to_end(left);
+            }
+        } else if (was_awaited) { // the agent gives it no lifetime
+            made.has_failed = !address_.set_lifetime(1s);
         }
         // The clients have missed an announcement that was made without a link.
         const bool is_reachable = is_confirmed && services::has_carrier(network_.find_interface());
@@ -144,10 +202,11 @@ private:
     const services::service_address wanted_;
     const std::chrono::milliseconds lease_;
     const int lock_file_;
-    const services::address_network network_{wanted_};
+    services::address_network network_{wanted_};
     daemon::kernel_address address_{wanted_.address, wanted_.prefix, wanted_.interface};
-    result<services::address_filter> filter_ = services::address_filter::load(
-        settings::ip_address::from_text(wanted_.address).value_or(settings::ip_address{}));
+    result<services::address_filter> filter_ = load_filter();
+    nanoseconds deadline_{};
+    std::optional<nanoseconds> agent_awaited_until_;
     nanoseconds proven_at_ = -1h;
     bool is_reachable_ = false;
     services::guard_record record_;
@@ -165,7 +224,11 @@ result<int> start(const std::vector<std::string>& words) {
              words.size() > 5 ? std::chrono::milliseconds(std::stoul(words[5]))
                               : corosync::address_lease_max,
              lock.get());
-    if (const result<> started = it.start(); !started) {
+    if (words.size() > 6) {
+        if (!it.start_before_agent()) {
+            return services::guard_exit_without_proof;
+        }
+    } else if (const result<> started = it.start(); !started) {
         return tl::unexpected(started.error());
     }
     char mark = 0;
@@ -184,7 +247,7 @@ result<int> start(const std::vector<std::string>& words) {
 } // namespace
 
 int main(int argc, char** argv) try {
-    const result<int> ended = argc == 6 || argc == 7 ? start({argv + 1, argv + argc})
+    const result<int> ended = argc >= 6 && argc <= 8 ? start({argv + 1, argv + argc})
                                                      : fail("only lockstepd starts this program");
     if (!ended) {
         std::fprintf(stderr, "lockstep-address: %s\n", ended.error().text().c_str());

@@ -40,7 +40,7 @@ result<std::chrono::milliseconds> enforced_lease(const service_address& address,
         return if_stopped.map([&address] { return address.lease; });
     }
     guard_record its;
-    if (::pread(file.get(), &its, sizeof its, 0) != sizeof its || its.writer != holder) {
+    if (::pread(file.get(), &its, sizeof its, 0) < 0 || its.writer != holder) {
         return fail("lockstep-address has not reported its filter");
     }
     its.filter_problem.back() = '\0';
@@ -81,7 +81,7 @@ pid_t address_guard::pid() const {
 bool address_guard::is_outdated() const {
     guard_record its;
     return ::pread(lock(), &its, sizeof its, 0) > 0 &&
-           (its.writer != pid() || its.lease_ms != address_.lease.count());
+           (its.writer_from_0_5 != pid() || its.lease_ms != address_.lease.count());
 }
 
 bool address_guard::is_stalled() const {
@@ -117,6 +117,15 @@ void address_guard::start(std::function<void(const step_end&)> started) {
     }
 }
 
+void address_guard::start_before_agent(std::function<void(const step_end&)> started) {
+    if (has_lease(address_)) {
+        started_ = std::move(started);
+        launch(!is_present(address_.address));
+    } else {
+        started({step_end::kind::done, {}});
+    }
+}
+
 void address_guard::keep_running() {
     if (!has_lease(address_)) {
         return;
@@ -134,32 +143,44 @@ void address_guard::note_restart() {
     restart_.note();
 }
 
-void address_guard::launch() {
+static step_end end_of_launch(const std::string& address, const program_slot::program_end& end) {
+    using kind = step_end::kind;
+    if (end.how.exit_code == 0) {
+        return {kind::done, {}};
+    }
+    if (end.how.exit_code == guard_exit_without_proof) {
+        return {kind::not_attempted, "the engine cannot prove that this node is still the Primary"};
+    }
+    return {end.lacks_resources ? kind::not_attempted : kind::failed,
+            "lockstep-address cannot make " + address + " expire: " + end.how.text()};
+}
+
+void address_guard::launch(bool is_before_agent) {
     kill();
     check_.cancel();
-    starter_.run(
-        {{daemon::helper_program("lockstep-address"), lock_file_, address_.resource,
-          address_.address, std::to_string(address_.prefix), interface_of(address_),
-          std::to_string(address_.lease.count())},
-         {},
-         {},
-         guard_starts_within},
-        [this](const program_slot::program_end& end) {
-            const bool runs = end.how.exit_code == 0;
-            const std::string failure = runs ? ""
-                                             : "lockstep-address cannot make " + address_.address +
-                                                   " expire: " + end.how.text();
-            check_.set(runs ? guard_check_interval : guard_starts_within);
-            if (started_) {
-                using kind = step_end::kind;
-                std::exchange(started_, nullptr)({runs                  ? kind::done
-                                                  : end.lacks_resources ? kind::not_attempted
-                                                                        : kind::failed,
-                                                  failure});
-            } else if (!runs) {
-                log_(failure);
-            }
-        });
+    daemon::program guard{{daemon::helper_program("lockstep-address"), lock_file_,
+                           address_.resource, address_.address, std::to_string(address_.prefix),
+                           is_before_agent ? address_.interface : interface_of(address_),
+                           std::to_string(address_.lease.count())},
+                          {},
+                          {},
+                          guard_starts_within};
+    if (is_before_agent) {
+        guard.words.emplace_back("before-agent");
+    }
+    starter_.run(std::move(guard), [this, is_before_agent](const program_slot::program_end& end) {
+        const step_end how = end_of_launch(address_.address, end);
+        if (how.how == step_end::kind::done) {
+            check_.set(guard_check_interval);
+        } else if (!is_before_agent) {
+            check_.set(guard_starts_within);
+        }
+        if (started_) {
+            std::exchange(started_, nullptr)(how);
+        } else if (how.how != step_end::kind::done) {
+            log_(how.reason);
+        }
+    });
 }
 
 void address_guard::stop() {

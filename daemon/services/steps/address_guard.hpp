@@ -26,6 +26,9 @@ public:
     result<> claim();
     // Also replaces a program that dies or hangs, until stop().
     void start(std::function<void(const step_end&)> started);
+    // The same, for an address that the agent is about to add and announce. It is not attempted
+    // without the engine's proof: a Primary that wakes up may have been replaced long ago.
+    void start_before_agent(std::function<void(const step_end&)> started);
     void forget_caller() { started_ = nullptr; }
     void stop();
     bool is_running() const { return pid() != 0 && !is_stalled(); }
@@ -34,7 +37,7 @@ public:
 private:
     void keep_running();
     void note_restart();
-    void launch();
+    void launch(bool is_before_agent = false);
     int lock() const;
     pid_t pid() const;
     bool is_stalled() const;

@@ -90,6 +90,8 @@ void step_runner::attempt() {
     const auto* const unit = std::get_if<unit_step>(&step_.what);
     if (unit != nullptr && (what_ != verb::look || is_probe_)) {
         ask_about_unit(unit->unit);
+    } else if (guard_ && what_ == verb::start) {
+        start_address();
     } else {
         run_program();
     }
@@ -138,6 +140,16 @@ void step_runner::run_program() {
               [this](const program_slot::program_end& end) { tell(end_of(step_, what_, end)); });
 }
 
+void step_runner::start_address() {
+    guard_->start_before_agent([this](const step_end& started) {
+        if (started.how == kind::done) {
+            run_program();
+        } else {
+            tell(started);
+        }
+    });
+}
+
 void step_runner::time_monitor() {
     const auto took = steady_clock::now() - began_;
     const auto usual = usual_monitor_time_.value_or(took);
@@ -153,6 +165,12 @@ void step_runner::time_monitor() {
 }
 
 void step_runner::tell(const step_end& how) {
+    // No stop follows these two, and the guard would add the address by itself.
+    if (guard_ && what_ == verb::start &&
+        (how.how == kind::impossible || how.how == kind::not_attempted)) {
+        guard_->stop();
+        update_network(network_->release());
+    }
     if (how.how == kind::not_attempted) {
         postpone(how.reason);
         return;

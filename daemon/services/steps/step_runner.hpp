@@ -55,6 +55,7 @@ private:
     void time_monitor();
     void ask_about_unit(const std::string& name);
     void run_program();
+    void start_address();
     void monitor_mount(const mount_step& mount);
     void start_mount(const mount_step& mount);
     void run_mount(const mount_step& mount);
