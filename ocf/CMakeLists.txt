@@ -14,6 +14,11 @@ set_target_properties(lockstep-ocf-drbd PROPERTIES OUTPUT_NAME drbd)
 install(TARGETS lockstep-ocf-drbd RUNTIME DESTINATION ${agents}/lockstep)
 install(PROGRAMS service tickle DESTINATION ${agents}/lockstep)
 
+add_executable(lockstep-connections connections/main.cpp connections/notes.cpp connections/tickles.cpp)
+target_link_libraries(lockstep-connections PRIVATE ocf fmt::fmt)
+add_dependencies(lockstep-ocf-drbd lockstep-connections)
+install(TARGETS lockstep-connections RUNTIME DESTINATION lib/lockstep)
+
 # Clusters that were configured for the original find this one under its name; and the original, put in
 # place of the link, runs on Lockstep with the file beside it. Where it is already, it stays.
 install(CODE "

@@ -6,6 +6,7 @@ endforeach()
 set_tests_properties(failover_3 PROPERTIES COST 500)
 lockstep_scenarios(outage 400 outage_scenarios.py)
 lockstep_scenarios(silent_address 300 address_scenarios.py)
+lockstep_scenarios(tickle 120 tickle_scenarios.py)
 
 # Some sequences of random faults, the same ones each time. `./check long` draws a hundred new ones.
 foreach(nodes IN ITEMS 3 4 5)
