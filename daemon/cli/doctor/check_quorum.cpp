@@ -105,6 +105,12 @@ void check_device(const corosync_conf& conf, findings& into) {
                                  conf.device_host),
                      conf.nodes.size() == 2 ? "set algorithm: ffsplit"
                                             : "run corosync and lockstepd on that host instead");
+    } else if (conf.has_sync_timeout_of_0_4()) {
+        into.warning(conf.file,
+                     "with a corosync-qnetd before 3.0.1, sync_timeout ends before the device has "
+                     "noticed a dead node, and nothing fails over",
+                     fmt::format("run lockstep add-quorum-device {} again, which raises it",
+                                 conf.device_host));
     }
 }
 

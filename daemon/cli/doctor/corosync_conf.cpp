@@ -77,6 +77,9 @@ private:
             of_quorum(key, text);
         } else if (is_in({"quorum", "device", "net"}) && (key == "host" || key == "algorithm")) {
             (key == "host" ? made_.device_host : made_.device_algorithm) = text;
+        } else if (is_in({"quorum", "device"}) && (key == "timeout" || key == "sync_timeout")) {
+            (key == "timeout" ? made_.device_timeout_ms : made_.device_sync_timeout_ms) =
+                number(key, text);
         } else if (is_in({"totem"})) {
             of_totem(key, text);
         }

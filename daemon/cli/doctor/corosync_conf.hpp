@@ -41,11 +41,17 @@ struct corosync_conf {
     bool has_device = false; // a quorum device
     std::string device_host;
     std::string device_algorithm = "ffsplit";
+    std::uint32_t device_timeout_ms = 0; // 0: not written
+    std::uint32_t device_sync_timeout_ms = 0;
     std::optional<std::uint32_t> expected_votes;
 
     // Whether lockstepd counts the vote of the quorum device.
     bool has_counted_device() const {
         return has_device && nodes.size() == 2 && device_algorithm == "ffsplit";
+    }
+    // Release 0.4.0 wrote twice `timeout`, which is too short for a qnetd before 3.0.1.
+    bool has_sync_timeout_of_0_4() const {
+        return device_timeout_ms != 0 && device_sync_timeout_ms == 2 * device_timeout_ms;
     }
     // It grows with the number of nodes.
     std::chrono::milliseconds whole_token() const;

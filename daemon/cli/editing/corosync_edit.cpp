@@ -103,11 +103,28 @@ result<std::string> with_node(const std::string& text, const std::string& name, 
     return with_lines(with_values(text, dropped), "nodelist", node_text(name, id, addresses));
 }
 
-// qnetd notices a dead node after 1.2 times `timeout`, and accepts no less than 1.25 s. corosync
-// waits up to `sync_timeout` for its answer after each change of the membership.
+static std::optional<std::int64_t> number_at(const std::string& text, const std::string& path) {
+    for (const outlined_line& each : lines_of(text)) {
+        if (each.path == path) {
+            return std::strtoll(each.text.c_str() + each.text.find(':') + 1, nullptr, 10);
+        }
+    }
+    return std::nullopt;
+}
+
+// After a change of the membership, corosync waits up to `sync_timeout` for the device's answer. A
+// survivor that gets it later has been inquorate, and may not count the vote. qnetd usually notices
+// a dead node after 1.2 times `timeout`. Before its release 3.0.1 that takes up to two rounds, each
+// of 1.6 times `timeout` and up to 10 s more. The wait ends with the answer, so it costs nothing.
+static std::int64_t sync_timeout_for(std::int64_t timeout) {
+    return std::clamp<std::int64_t>(timeout, 0, 3'600'000) * 16 / 5 + 25'000;
+}
+
+// qnetd accepts no `timeout` below 1.25 s.
 result<std::string> with_device(const std::string& text, const std::string& host,
-                                std::chrono::milliseconds token) {
-    const auto timeout = std::clamp<std::int64_t>(2 * token.count(), 2000, 60'000);
+                                std::chrono::milliseconds token, bool renews_sync_timeout) {
+    const auto timeout = number_at(text, "quorum.device.timeout")
+                             .value_or(std::clamp<std::int64_t>(2 * token.count(), 2000, 60'000));
     struct setting {
         std::string section;
         std::string key;
@@ -118,7 +135,8 @@ result<std::string> with_device(const std::string& text, const std::string& host
                               {"quorum.device", "model", "net"},
                               {"quorum.device", "votes", "1"},
                               {"quorum.device", "timeout", std::to_string(timeout), false},
-                              {"quorum.device", "sync_timeout", std::to_string(2 * timeout), false},
+                              {"quorum.device", "sync_timeout",
+                               std::to_string(sync_timeout_for(timeout)), renews_sync_timeout},
                               {"quorum.device", "net"},
                               {"quorum.device.net", "host", host},
                               {"quorum.device.net", "algorithm", "ffsplit"},

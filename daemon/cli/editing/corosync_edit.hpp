@@ -20,7 +20,7 @@ result<std::string> with_node(const std::string& text, const std::string& name, 
 // With that quorum device, and without the options that it excludes. An earlier device keeps the
 // settings that lockstepd does not depend on, such as its time-outs and heuristics.
 result<std::string> with_device(const std::string& text, const std::string& host,
-                                std::chrono::milliseconds token);
+                                std::chrono::milliseconds token, bool renews_sync_timeout = false);
 
 // Empty: the text holds the key itself. None: it names no file, so the default applies.
 std::optional<std::string> key_file_in(const std::string& text);

@@ -92,6 +92,8 @@ WRONG = [
     ("corosync", "two_node: 1", "two_node: 1\nauto_tie_breaker: 1", "warning", "auto_tie_breaker"),
     ("corosync", "two_node: 1", "device {\nmodel: net\nnet {\nhost: q\nalgorithm: lms\n}\n}", "warning",
      "does not count the vote of the quorum device q", "algorithm: ffsplit"),
+    ("corosync", "two_node: 1", "device {\nmodel: net\ntimeout: 2000\nsync_timeout: 4000\nnet {\nhost: q\n}\n}", "warning",
+     "corosync-qnetd before 3.0.1", "lockstep add-quorum-device q"),
     ("corosync", "nodeid: 2", "", "error", "beta has no nodeid"),
     ("corosync", "name: beta", "", "warning", "192.0.2.2 has no name"),
     ("corosync", "ring0_addr: 192.0.2.2", "ring0_addr: 127.0.1.1", "error", "cannot reach it"),

@@ -99,6 +99,15 @@ void a_device_replaces_two_node_and_an_earlier_device(void**) {
                         with_device(before, "two", std::chrono::seconds(3)).value().c_str());
 }
 
+// qnetd 3.0.0 needs up to 20 s with that time-out.
+void corosync_waits_for_a_slow_device(void**) {
+    const std::string released = "quorum {\ndevice {\ntimeout: 2000\nsync_timeout: 4000\n}\n}\n";
+    for (const auto& made : {with_device("quorum {\n}\n", "q", std::chrono::seconds(1)),
+                             with_device(released, "q", std::chrono::seconds(9), true)}) {
+        assert_true(made.value().find("sync_timeout: 31400\n") != std::string::npos);
+    }
+}
+
 void another_device_keeps_the_settings_of_the_administrator(void**) {
     const auto with = [](const std::string& host, const std::string& algorithm) {
         return "quorum {\n\tdevice {\n\t\tmodel: net\n\t\tvotes: 1\n\t\ttimeout: 7\n"
@@ -236,6 +245,7 @@ int main() {
         cmocka_unit_test(a_third_node_ends_two_node),
         cmocka_unit_test(corosyncs_key_may_be_elsewhere),
         cmocka_unit_test(a_device_replaces_two_node_and_an_earlier_device),
+        cmocka_unit_test(corosync_waits_for_a_slow_device),
         cmocka_unit_test(another_device_keeps_the_settings_of_the_administrator),
         cmocka_unit_test(a_host_that_loses_its_disk_keeps_its_other_statements),
         cmocka_unit_test(a_new_password_keeps_the_delay_and_a_backslash),

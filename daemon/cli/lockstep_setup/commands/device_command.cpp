@@ -66,7 +66,8 @@ result<change_plan> plan_device(const std::string& login, const setup::qnetd_hos
     const doctor::corosync_conf& conf = *survey.configured.corosync;
     const std::string summary =
         fmt::format("The quorum device {} gives the third vote.", device.host());
-    if (conf.device_host == device.host() && survey.cluster.counts_quorum_device) {
+    if (conf.device_host == device.host() && survey.cluster.counts_quorum_device &&
+        !conf.has_sync_timeout_of_0_4()) {
         return change_plan{.summary = summary};
     }
     certify_cluster keys{login, conf.cluster_name};
@@ -76,7 +77,8 @@ result<change_plan> plan_device(const std::string& login, const setup::qnetd_hos
     }
     const cluster_link link;
     const auto edit = [&](const std::string& text) {
-        return editing::with_device(text, device.host(), conf.whole_token());
+        return editing::with_device(text, device.host(), conf.whole_token(),
+                                    conf.has_sync_timeout_of_0_4());
     };
     std::string difference;
     return survey.check_online(keys.nodes)
