@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(lockstep VERSION 0.4.0 LANGUAGES C CXX
+project(lockstep VERSION 0.5.0 LANGUAGES C CXX
         DESCRIPTION "Replicated block device with automatic failover, compatible with DRBD 8.4")
 
 set(CMAKE_CXX_STANDARD 20)

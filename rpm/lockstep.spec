@@ -5,7 +5,7 @@
 %global units %{_prefix}/lib/systemd/system
 
 Name:           lockstep
-Version:        0.4.0
+Version:        0.5.0
 Release:        1%{?dist}
 Summary:        Replicated block device with automatic failover
 License:        GPL-2.0-only
@@ -83,5 +83,8 @@ drbdadm sh-nop >/dev/null 2>&1 || :
 %{_mandir}/man?/*
 
 %changelog
+* Sun Jan 10 2027 Lockstep developers <root@localhost> - 0.5.0-1
+- The file ChangeLog lists the changes.
+
 * Tue Jan 05 2027 Lockstep developers <root@localhost> - 0.4.0-1
 - See ChangeLog.
