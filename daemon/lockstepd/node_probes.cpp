@@ -77,6 +77,10 @@ void node_probes::peer_reports(node_id from, const node_health& what) {
     const auto& reports = env_.core.health().reports();
     if (from != node().self) {
         watches_.peer_reported(reports.contains(from) ? reports.at(from) : node_health{}, what);
+        if (takeovers_.peer_reported(what)) {
+            takeovers_.poll();
+            publish(); // the last check no longer counts
+        }
     }
 }
 
@@ -388,6 +392,7 @@ node_health node_probes::own_health() const {
             own.quorums[name] = std::move(quorum);
         }
     }
+    own.needs = services_.needs();
     rehearsals_.add_to(own);
     for (const fencing::node_facts& each : use_.fencing.fencer().facts().nodes) {
         if (each.node != node().self) {

@@ -154,6 +154,7 @@ static void to_json(json& to, const node_health& from) {
     put_unless_empty("doubts", from.doubts);
     put_unless_empty("fencing", from.fencing);
     put_unless_empty("address_leases_ms", from.address_leases_ms);
+    put_unless_empty("needs", from.needs);
     if (from.lacks_io_uring) {
         to["lacks_io_uring"] = true;
     }
@@ -181,6 +182,7 @@ static void from_json(const json& from, node_health& to) {
     to.doubts = from.value("doubts", to.doubts);
     to.fencing = from.value("fencing", to.fencing);
     to.address_leases_ms = from.value("address_leases_ms", to.address_leases_ms);
+    to.needs = from.value("needs", to.needs);
     to.lacks_io_uring = from.value("lacks_io_uring", false);
 }
 

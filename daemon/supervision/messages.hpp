@@ -102,6 +102,8 @@ struct node_health {
     // By resource: a filter silences its addresses so long after the engine's last proof.
     std::map<std::string, std::uint32_t> address_leases_ms{};
     bool lacks_io_uring = false; // an engine there
+    // By resource: what the service that runs there takes from its node; none before release 0.5.0.
+    std::map<std::string, std::set<std::string>> needs{};
 
     bool operator==(const node_health&) const = default;
 };

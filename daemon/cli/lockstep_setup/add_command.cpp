@@ -42,6 +42,15 @@ public:
         if (!plan_.is_configured && !task_.links.empty()) {
             made_.add(hide_local_files{name_, task_.nodes, plan_.backup_advice}.step());
         }
+        for (const recipe::hand_over& each : plan_.service.hand_overs) {
+            if (!plan_.is_configured) {
+                made_.add(
+                    {in_driver_on(host_, "Forget the old server on " + host_,
+                                  run_recipe_command{each.finish}, change::if_offline::skipped),
+                     {},
+                     true});
+            }
+        }
         return (plan_.is_configured ? result<>{} : try_files()).map([this] { return made_.steps; });
     }
 
@@ -114,7 +123,7 @@ private:
                        mount.directory,
                        mount.type,
                        plan_.clone,
-                       plan_.service.links,
+                       plan_.moved_paths(),
                        plan_.service.initializers,
                        {},
                        plan_.uses_copy,
@@ -146,6 +155,12 @@ private:
         task.nodes.erase(task.nodes.begin());
         made_.add(preparing_step(fmt::format("Prepare {}", fmt::join(task.nodes, ", ")), task,
                                  plan_.surveys));
+        for (const recipe::hand_over& each : plan_.service.hand_overs) {
+            made_.add(
+                {in_driver_on(host_, "Stop the server on " + host_, run_recipe_command{each.stop}),
+                 in_driver_on(host_, "Start the server as it was",
+                              run_recipe_command{each.resume})});
+        }
         task.nodes = {host_};
         made_.add(preparing_step("Stop the service on " + host_, task, plan_.surveys));
         made_.add(
@@ -217,6 +232,7 @@ nlohmann::json json_of_addition(const add_plan& plan) {
             {"disk", task.disk},
             {"files", remove_service_files::of(task).files},
             {"links", task.links},
+            {"copies", plan.copies},
             {"enable", task.enabled},
             {"disable", task.disabled},
             {"warnings", plan.warnings},

@@ -277,24 +277,45 @@ private:
                           "lockstep explain " + how_.resource + " says what is missing");
     }
 
+    // The service must start after the resources that hold some of its data, and on their node.
+    result<> follow_resources(std::set<std::string> others) {
+        std::erase_if(others, [this](const std::string& each) {
+            return std::ranges::count(policy_.with, each) != 0;
+        });
+        if (!others.empty() && (is_for_pacemaker_ || !policy_.with.empty())) {
+            return fail(
+                fmt::format("the server keeps data on the resource {}, which may move without it",
+                            *others.begin()),
+                how_.resource,
+                is_for_pacemaker_ ? "move these data to a local directory, and repeat the command"
+                                  : "name that resource by 'with' in lockstep.conf too");
+        }
+        made_.with = std::move(others);
+        return {};
+    }
+
     result<> examine_server() {
         recipe::recipe& service = made_.service;
         if (made_.is_configured) {
             return {};
         }
         made_.uses_copy = how_.uses_copy;
-        return links_of_server(service, how_.resource, file_, how_.uses_copy)
-            .and_then([&](std::vector<std::string> links) {
-                service.links = std::move(links);
+        return survey_server(service, how_.resource, file_, how_.uses_copy)
+            .and_then([&](const server_survey& found) {
+                service.links = found.links;
+                made_.copies = found.copies;
+                task().needs = found.needs;
+                task().owners = found.has_own_users ? task().owners : owners_of(service.links);
+                return follow_resources(found.other_resources);
+            })
+            .and_then([&] {
                 return recipe::check_steps(service, "/dev/drbd" + task().minor, how_.resource);
             })
-            .and_then([&] { return check_writers(service, file_); })
             .and_then([this] { return try_health_checks(); })
             .map([&] {
                 std::set<std::string> mounted(service.links.begin(), service.links.end());
                 std::erase_if(mounted, std::not_fn(transfer::suits_bind_mount));
                 task().links = service.links;
-                task().owners = owners_of(service.links);
                 task().access = service.access;
                 task().disabled = service.disabled;
                 task().started = services::units_of(service.steps);
@@ -332,7 +353,7 @@ private:
         const std::string disk =
             existing_ != nullptr ? existing_->me->volumes[0].disk.value_or("") : how_.disk;
         std::uint64_t needed = 0;
-        for (const std::string& each : made_.service.links) {
+        for (const std::string& each : made_.moved_paths()) {
             needed +=
                 how_.uses_copy ? 0 : transfer::measure_tree(transfer::original_of(each)).bytes;
         }
@@ -503,7 +524,7 @@ private:
         }
         const std::string settings = here_.file(files_.lockstep).value_or("");
         const recipe::additions wanted{is_for_pacemaker_ ? "" : made_.service.services_text,
-                                       made_.rehearses};
+                                       made_.rehearses, made_.with};
         return (made_.is_configured
                     ? settings
                     : recipe::with_statements(settings, files_.lockstep, how_.resource, wanted))
@@ -528,6 +549,12 @@ private:
 };
 
 } // namespace
+
+std::vector<std::string> add_plan::moved_paths() const {
+    std::vector<std::string> all = service.links;
+    all.insert(all.end(), copies.begin(), copies.end());
+    return all;
+}
 
 std::string add_plan::text() const {
     const node_task& it = preparation;
@@ -562,6 +589,13 @@ std::string add_plan::text() const {
             : fmt::format("  Copy {} there{}. Each node keeps its originals; "
                           "those outside /etc are renamed to .NAME.drbdlinks-stale.\n",
                           fmt::join(it.links, ", "), uses_copy ? ", unless it holds a copy" : "");
+    for (const std::string& each : copies) {
+        made += fmt::format("  Copy {} there, and keep the original.\n", printable_line(each));
+    }
+    for (const recipe::hand_over& each : service.hand_overs) {
+        made += fmt::format("  Stop the server for the last differences: {}\n",
+                            printable_line(settings::mask_command(each.stop).text));
+    }
     for (const std::string& each : service.initializers) {
         made += fmt::format("  Run: {}\n", printable_line(settings::mask_command(each).text));
     }
@@ -569,6 +603,10 @@ std::string add_plan::text() const {
         (is_for_pacemaker() ? "\nLoad into Pacemaker:\n" + quoted_block(crm_text)
                             : "\nAdd to the resource in lockstep.conf, and apply that:\n" +
                                   quoted_block(settings::mask_secrets(service.services_text).text));
+    made += with.empty()
+                ? ""
+                : fmt::format("\nAdd 'with {};' too, because the service has data there.\n",
+                              fmt::join(with, " "));
     made +=
         rehearses
             ? "\nRehearse the service weekly on its standby, unless lockstep.conf has a schedule.\n"

@@ -1,6 +1,7 @@
 // What `lockstep add` is going to do. Making the plan changes nothing.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,11 +29,13 @@ struct add_options {
 struct add_plan {
     recipe::recipe service;
     node_task preparation;
-    setup::answers replicas;    // only with a disk
-    std::string resource_text;  // empty: drbd.conf has the resource
-    std::string settings_text;  // the whole new lockstep.conf
-    std::string crm_text;       // empty under lockstepd
-    bool needs_record = false;  // of a new resource; doctor insists on it
+    std::vector<std::string> copies; // they move without a link
+    std::set<std::string> with;      // other resources that hold data of the service
+    setup::answers replicas;         // only with a disk
+    std::string resource_text;       // empty: drbd.conf has the resource
+    std::string settings_text;       // the whole new lockstep.conf
+    std::string crm_text;            // empty under lockstepd
+    bool needs_record = false;       // of a new resource; doctor insists on it
     bool is_configured = false; // the manager has the service already, so its data are in place
     bool uses_copy = false;
     bool rehearses = false; // all nodes know that statement
@@ -44,6 +47,7 @@ struct add_plan {
     certificate_plan certificates;
 
     bool is_for_pacemaker() const { return !crm_text.empty(); }
+    std::vector<std::string> moved_paths() const; // the links and the copies
     std::string text() const;
 };
 

@@ -13,6 +13,7 @@
 #include "daemon/cli/lockstep_setup/system_units.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
 #include "daemon/cli/transfer/data_links.hpp"
+#include "daemon/services/facts/inquiry.hpp"
 #include "daemon/services/facts/process_facts.hpp"
 #include "daemon/services/facts/service_files.hpp"
 #include "daemon/services/facts/unit_family.hpp"
@@ -34,20 +35,42 @@ std::string recipe_to_edit(const std::string& file) {
                                      : file;
 }
 
-// What is on another replicated device or on a network file system stays there.
-result<std::vector<std::string>> local_data_paths(const recipe::recipe& service,
-                                                  const std::string& file) {
-    std::vector<std::string> all;
+result<facts::data_report> report_of(const recipe::recipe& service, const std::string& file) {
+    const facts::subject its = facts::subject_of(service.steps, service.declared);
+    facts::data_report all;
     for (const std::string& command : service.declared.data_paths) {
-        const auto paths = facts::run_data_paths(command);
-        if (!paths) {
-            return fail(printable(paths.error().text()), file,
+        const auto more = facts::run_data_paths(command, its.all_addresses);
+        if (!more) {
+            return fail(printable(more.error().text()), file,
                         "correct the server's configuration, or the command");
         }
-        std::ranges::copy_if(*paths, std::back_inserter(all), [&](const std::string& each) {
-            return facts::class_of_data_path(each, service.declared.local_files) ==
-                   facts::file_class::state;
-        });
+        all.add(*more);
+    }
+    for (const facts::unreplicated& each : all.faults) {
+        if (!facts::is_declared_local(each.path, service.declared.local_files)) {
+            return fail(printable(each.text), {},
+                        printable(fmt::format("{}. If a failover may leave {} behind, name it by "
+                                              "'local-files' in {}",
+                                              each.remedy, each.path, recipe_to_edit(file))));
+        }
+    }
+    return all;
+}
+
+// What is on another replicated device or on a network file system stays there.
+std::vector<std::string> local_paths(const recipe::recipe& service,
+                                     const facts::data_report& report, facts::storage_map& storages,
+                                     server_survey& into) {
+    std::vector<std::string> all;
+    for (const std::string& each : report.paths) {
+        facts::location place = storages.of_path(each);
+        if (facts::class_of_data_path(each, place.is, service.declared.local_files) ==
+            facts::file_class::state) {
+            all.push_back(each);
+        } else if (place.is == facts::storage::shared) {
+            into.needs.insert("mount " + place.network_mount);
+        }
+        into.other_resources.merge(place.resources);
     }
     return all;
 }
@@ -107,13 +130,14 @@ std::string listed_files(const std::vector<std::string>& lines) {
 }
 
 result<> check_own_writes(const recipe::recipe& service, const std::vector<std::string>& units,
-                          const std::string& file) {
+                          const std::string& file, server_survey& found) {
     return facts::files_written_by(units, service.declared.local_files)
-        .and_then([&](const std::vector<facts::written_file>& written) -> result<> {
+        .and_then([&](facts::written_files written) -> result<> {
+            found.other_resources.merge(written.resources);
             std::vector<std::string> outside;
-            for (const facts::written_file& each : written) {
+            for (const facts::written_file& each : written.all) {
                 if (each.is == facts::file_class::state &&
-                    !transfer::is_within_any(each.path, service.links)) {
+                    !transfer::is_within_any(each.path, found.links)) {
                     outside.push_back(fmt::format("{} ({})", each.path, each.process));
                 }
             }
@@ -131,21 +155,24 @@ result<> check_own_writes(const recipe::recipe& service, const std::vector<std::
         });
 }
 
+bool descends_from(const facts::process& it, const std::set<pid_t>& ancestors) {
+    const auto parent =
+        ancestors.empty() || it.parent <= 1 ? std::nullopt : facts::read_process(it.parent);
+    return ancestors.contains(it.pid) || (parent && descends_from(*parent, ancestors));
+}
+
 result<> check_foreign_writes(const std::vector<std::string>& links,
-                              const std::vector<std::string>& units) {
+                              const std::vector<std::string>& units, const std::set<pid_t>& own,
+                              facts::storage_map& storages) {
     const facts::unit_family family = facts::parse_unit_family(
         units.empty() ? "" : run_to_end(facts::question_about_units(units)).output);
-    auto storages = facts::storage_map::read();
-    if (!storages) {
-        return tl::unexpected(storages.error());
-    }
     std::vector<std::string> found;
-    for (const pid_t pid : mounts::all_processes(storages->proc())) {
+    for (const pid_t pid : mounts::all_processes(storages.proc())) {
         const auto writer = facts::read_process(pid);
-        if (!writer || family.contains(writer->unit)) {
+        if (!writer || family.contains(writer->unit) || descends_from(*writer, own)) {
             continue;
         }
-        for (const facts::file_evidence& each : facts::open_files_of(pid, *storages).written) {
+        for (const facts::file_evidence& each : facts::open_files_of(pid, storages).written) {
             if (each.has_content && transfer::is_within_any(each.path, links)) {
                 found.push_back(fmt::format("{} ({}, PID {})", each.path, writer->name, pid));
                 break;
@@ -170,36 +197,42 @@ std::vector<std::string> links_in(const std::string& file) {
     return all;
 }
 
-result<std::vector<std::string>> links_of_server(const recipe::recipe& service,
-                                                 const std::string& resource,
-                                                 const std::string& file, bool has_copy) {
-    auto answered = local_data_paths(service, file);
-    if (!answered) {
-        return answered;
+result<server_survey> survey_server(const recipe::recipe& service, const std::string& resource,
+                                    const std::string& file, bool has_copy) {
+    const auto report = report_of(service, file);
+    auto storages = facts::storage_map::read();
+    if (!report || !storages) {
+        return tl::unexpected(report ? storages.error() : report.error());
     }
+    server_survey made{.needs = report->needs, .has_own_users = report->has_own_users};
     std::vector<std::string> paths = service.links;
-    paths.insert(paths.end(), answered->begin(), answered->end());
+    std::ranges::copy(local_paths(service, *report, *storages, made), std::back_inserter(paths));
     // While the links of an interrupted run are up, the server's files seem to be replicated.
     std::ranges::copy_if(
         links_in(recipe::links_file_of(resource)), std::back_inserter(paths),
         [](const std::string& each) { return transfer::original_of(each) != each; });
-    std::vector<std::string> links = transfer::links_for(paths, service.mount().directory);
-    result<> checked = check_other_resources(links, recipe::links_file_of(resource));
-    for (const std::string& each : links) {
+    made.links = transfer::links_for(paths, service.mount().directory);
+    result<> checked = check_other_resources(made.links, recipe::links_file_of(resource));
+    for (const std::string& each : made.links) {
         checked = checked.and_then([&] { return check_link(each, service, file, has_copy); });
     }
-    return checked.map([&links] { return links; });
-}
-
-result<> check_writers(const recipe::recipe& service, const std::string& file) {
+    std::vector<std::string> moved = made.links;
+    for (const facts::unreplicated& each : report->copies) {
+        if (!transfer::is_within_any(each.path, moved)) {
+            moved.push_back(made.copies.emplace_back(each.path));
+        }
+    }
     std::vector<std::string> units;
     if (has_systemd()) {
         units = services::units_of(service.steps);
         units.insert(units.end(), service.disabled.begin(), service.disabled.end());
     }
-    return check_own_writes(service, units, file).and_then([&] {
-        return check_foreign_writes(service.links, units);
-    });
+    return checked.and_then([&] { return check_own_writes(service, units, file, made); })
+        .and_then([&] { return check_foreign_writes(moved, units, report->processes, *storages); })
+        .map([&] {
+            made.other_resources.erase(resource);
+            return made;
+        });
 }
 
 std::vector<error> warnings_of_recipes() {

@@ -1,6 +1,7 @@
 // What `lockstep add` and `lockstep doctor` ask the server on this node. Nothing here changes it.
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -8,14 +9,20 @@
 
 namespace lockstep::daemon {
 
-// The links of the recipe, and those that the answers of its `data-paths` need. Fails if one of
-// them cannot move. `file`: of the recipe. With `has_copy`, a path may be missing on this node.
-result<std::vector<std::string>> links_of_server(const recipe::recipe& service,
-                                                 const std::string& resource,
-                                                 const std::string& file, bool has_copy);
+// Where the server has its data, and what it takes from its node.
+struct server_survey {
+    std::vector<std::string> links{};        // the recipe's, and those that its `data-paths` need
+    std::vector<std::string> copies{};       // they move without a link; see facts::data_report
+    std::set<std::string> other_resources{}; // they hold some of its data
+    std::set<std::string> needs{};
+    bool has_own_users = false;
+};
 
-// Fails if the service writes state outside its links, or another process writes inside them.
-result<> check_writers(const recipe::recipe& service, const std::string& file);
+// Fails if some data cannot move, if the server writes state outside the paths that move, or if
+// another process writes inside them. `file`: of the recipe. With `has_copy`, a path may be missing
+// on this node.
+result<server_survey> survey_server(const recipe::recipe& service, const std::string& resource,
+                                    const std::string& file, bool has_copy);
 
 // Why the check fails now; empty if it passes, or if its unit does not run.
 std::string failure_of(const recipe::health_check& check);

@@ -29,6 +29,7 @@
 #include "daemon/cli/setup/plan.hpp"
 #include "daemon/cli/transfer/data_links.hpp"
 #include "daemon/config/resource_policy.hpp"
+#include "daemon/services/facts/node_needs.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/owned_fd.hpp"
 #include "kernel/base/text_file.hpp"
@@ -145,6 +146,7 @@ public:
         }
         survey_files();
         survey_units();
+        survey_needs();
         return made_;
     }
 
@@ -213,6 +215,16 @@ private:
                 fmt::format("{} would stop together with the service, and stay down: stop it "
                             "first, or give it a step in the recipe",
                             each));
+        }
+    }
+
+    void survey_needs() {
+        if (task_.needs.empty()) {
+            return;
+        }
+        const finished_program done = run_to_end(facts::program_for_needs(task_.needs));
+        if (const auto lacking = facts::lacking_needs(done.end, done.output); lacking != "") {
+            made_.problems.push_back(lacking ? *lacking : lacking.error().what);
         }
     }
 

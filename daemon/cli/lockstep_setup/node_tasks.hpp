@@ -39,10 +39,11 @@ struct node_task {
     std::vector<std::string> owners{};   // of the linked files on the first node: "user mysql"
     std::uint64_t device_uuid = 0;       // for new metadata; see drop_replica
     bool has_spare_slots = false;        // as in setup::disk_use
+    std::set<std::string> needs{};       // see facts::data_report
 
     LOCKSTEP_FIELDS(node_task, action, resource, nodes, disk, minor, interface, packages, links,
                     enabled, disabled, files, access, network, started, required, owners,
-                    device_uuid, has_spare_slots)
+                    device_uuid, has_spare_slots, needs)
 };
 
 // What a node had of the files and units of a task, before it was prepared.

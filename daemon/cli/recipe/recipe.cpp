@@ -18,8 +18,9 @@ namespace {
 
 using settings::statement;
 
-constexpr std::array<std::string_view, 8> known_words = {
-    "needs", "packages", "variable", "disable", "link", "file", "initialize", "services"};
+constexpr std::array<std::string_view, 9> known_words = {"needs",     "packages",   "variable",
+                                                         "disable",   "link",       "file",
+                                                         "hand-over", "initialize", "services"};
 
 result<std::vector<statement>> statements_of(std::string_view text, const std::string& file) {
     if (text.size() > recipe_bytes_max) {
@@ -201,6 +202,13 @@ result<> take(const statement& of, recipe& into) {
     if (of.name() == "initialize") {
         return settings::value_of(of).map(
             [&into](const std::string& command) { into.initializers.push_back(command); });
+    }
+    if (of.name() == "hand-over") {
+        if (of.has_block || of.words.size() != 4) {
+            return wrong_form(of, R"("STOP" "RESUME" "FINISH")");
+        }
+        into.hand_overs.push_back({of.words[1], of.words[2], of.words[3]});
+        return {};
     }
     if (of.name() == "file") {
         return take_file(of, into);

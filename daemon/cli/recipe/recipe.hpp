@@ -20,6 +20,13 @@ struct file_access {
     std::string group{}; // empty: root's
 };
 
+// Shell commands for a server that no unit runs yet, such as a container.
+struct hand_over {
+    std::string stop;
+    std::string resume; // after a failed `add`
+    std::string finish; // after a successful one
+};
+
 struct recipe {
     std::vector<std::string> disabled; // units
     std::vector<std::string> links;
@@ -27,6 +34,7 @@ struct recipe {
     std::map<std::string, std::string> files;  // for each node with a disk, by path
     std::map<std::string, file_access> access; // of those files for which it is not the default
     std::vector<std::string> initializers;     // shell commands, run with the links in place
+    std::vector<hand_over> hand_overs;
     std::vector<services::service_step> steps;
     services::service_declarations declared;
     std::string services_text; // the block `services` as it was written

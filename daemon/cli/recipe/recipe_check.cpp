@@ -107,8 +107,9 @@ std::vector<health_check> health_checks(const recipe& what) {
 std::vector<service_step> without_checks(std::vector<service_step> steps) {
     for (service_step& step : steps) {
         if (!service_parameter(step, "check").empty()) {
-            std::erase_if(std::get<services::agent_step>(step.what).parameters,
-                          [](const auto& each) { return each.first == "check"; });
+            std::erase_if(
+                std::get<services::agent_step>(step.what).parameters,
+                [](const auto& each) { return each.first == "check" || each.first == "probe"; });
         }
     }
     return steps;

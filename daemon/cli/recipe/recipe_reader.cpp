@@ -48,6 +48,11 @@ result<> evaluate(const variable& wanted, const values& chosen, values& known) {
     shell.limit = variable_limit;
     daemon::finished_program done = daemon::run_to_end(shell, variable_output_bytes_max);
     const std::string first_line = done.output.substr(0, done.output.find('\n'));
+    // Such a command refuses the service, and says what the administrator can do.
+    if (done.end.exit_code == 1 && !done.end.complaint.empty()) {
+        return fail(done.end.complaint.substr(0, done.end.complaint.find_last_not_of('\n') + 1),
+                    wanted.where);
+    }
     if (!done.good()) {
         if (done.end.complaint.empty()) {
             done.end.complaint = daemon::printable_line(daemon::cut_at_word(first_line, 200));

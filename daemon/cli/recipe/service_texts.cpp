@@ -146,6 +146,7 @@ result<std::string> with_statements(const std::string& bytes, const std::string&
         std::string(!wanted.services.empty() && lacks("promotion") ? "    promotion self;\n" : "") +
         (wanted.rehearses && lacks("rehearse") && !has_common_schedule ? "    rehearse weekly;\n"
                                                                        : "") +
+        (wanted.with.empty() ? "" : fmt::format("    with {};\n", fmt::join(wanted.with, " "))) +
         indented(wanted.services);
     if (added.empty() || section == nullptr) {
         return added.empty() ? bytes

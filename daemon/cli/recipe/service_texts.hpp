@@ -22,8 +22,9 @@ std::string backup_advice(const recipe& what, const std::string& resource,
                           const std::set<std::string>& mounted);
 
 struct additions {
-    std::string services;   // the block; empty under Pacemaker
-    bool rehearses = false; // weekly, unless the file has a schedule for the resource
+    std::string services;         // the block; empty under Pacemaker
+    bool rehearses = false;       // weekly, unless the file has a schedule for the resource
+    std::set<std::string> with{}; // only together with `services`
 };
 
 // lockstep.conf with these in the section of the resource, which is added if it is missing. All

@@ -41,6 +41,16 @@ service_probe::service_probe(qb_loop_t* loop, const daemon::local_resources& res
       memory_file_(state_directory + "/written-outside"),
       had_memory_file_(::access(memory_file_.c_str(), F_OK) == 0) {}
 
+// A resource starts after those that it is `with`, and stops before them.
+void service_probe::add_with_hosts(const std::string& resource, std::set<std::string>& into) const {
+    const auto found = resources_.all().find(resource);
+    if (into.insert(resource).second && found != resources_.all().end()) {
+        for (const std::string& each : found->second->terms().policy.with) {
+            add_with_hosts(each, into);
+        }
+    }
+}
+
 // It has the serial number of the last question, so that it equals an unchanged one.
 facts::subject service_probe::subject_of(const daemon::local_resource& resource) const {
     const std::string& name = resource.name();
@@ -59,6 +69,7 @@ facts::subject service_probe::subject_of(const daemon::local_resource& resource)
         made.is_running = resource.services().state == services::chain_state::running &&
                           !resource.is_in_maintenance();
     }
+    add_with_hosts(name, made.resources);
     made.serial = before != question_.end() ? before->second.serial : 0;
     return made;
 }
@@ -207,6 +218,16 @@ std::vector<supervision::fault> service_probe::faults() const {
     for (const auto& [resource, given] : answers_) {
         for (const facts::finding& each : given.findings) {
             all.push_back(fault_of(resource, each));
+        }
+    }
+    return all;
+}
+
+std::map<std::string, std::set<std::string>> service_probe::needs() const {
+    std::map<std::string, std::set<std::string>> all;
+    for (const auto& [resource, given] : answers_) {
+        if (!given.needs.empty()) {
+            all[resource] = given.needs;
         }
     }
     return all;

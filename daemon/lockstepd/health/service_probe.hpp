@@ -7,6 +7,7 @@
 
 #include <chrono>
 #include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <set>
@@ -36,11 +37,14 @@ public:
     // None: the resource has no service.
     std::optional<std::string> unexamined(const daemon::local_resource& resource) const;
     std::vector<supervision::fault> faults() const;
+    // By resource; see facts::data_report.
+    std::map<std::string, std::set<std::string>> needs() const;
 
 private:
     using clock = std::chrono::steady_clock;
 
     facts::subject subject_of(const daemon::local_resource& resource) const;
+    void add_with_hosts(const std::string& resource, std::set<std::string>& into) const;
     bool may_have_left_files(const std::string& resource) const;
     void send_question();
     void supervise_program();

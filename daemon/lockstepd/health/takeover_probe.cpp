@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "daemon/services/facts/node_needs.hpp"
 #include "kernel/base/owned_fd.hpp"
 
 namespace lockstep::probes {
@@ -62,11 +63,33 @@ takeover_probe::steps_of(const daemon::local_resource& resource) const {
                                     : std::span(resource.terms().policy.services);
 }
 
-// Null unless it is about the present steps.
+const std::set<std::string>&
+takeover_probe::needs_of(const daemon::local_resource& resource) const {
+    static const std::set<std::string> none;
+    const auto found = needs_.find(resource.name());
+    return found != needs_.end() && !steps_of(resource).empty() ? found->second : none;
+}
+
+// Only a Primary that has examined its service knows all needs.
+bool takeover_probe::peer_reported(const supervision::node_health& what) {
+    const auto before = needs_;
+    for (const auto& [resource, obstacle] : what.unexamined) {
+        if (const auto found = what.needs.find(resource); found != what.needs.end()) {
+            needs_[resource] = found->second;
+        } else if (obstacle.empty()) {
+            needs_.erase(resource);
+        }
+    }
+    return needs_ != before;
+}
+
+// Null unless it is about the present steps and needs.
 const takeover_probe::finding*
 takeover_probe::finding_of(const daemon::local_resource& resource) const {
     const auto found = findings_.find(resource.name());
-    return found != findings_.end() && services::are_same(found->second.steps, steps_of(resource))
+    return found != findings_.end() &&
+                   services::are_same(found->second.steps, steps_of(resource)) &&
+                   found->second.needs == needs_of(resource)
                ? &found->second
                : nullptr;
 }
@@ -98,13 +121,16 @@ const daemon::local_resource* takeover_probe::next_due() const {
 void takeover_probe::poll() {
     // The search counts towards the pause, because with many resources it takes the longest.
     arbiter::instant began = now();
-    std::erase_if(findings_, [this](const auto& each) {
+    const auto is_obsolete = [this](const auto& each) {
         const auto found = resources_.all().find(each.first);
         return found == resources_.all().end() || found->second->is_serving();
-    });
+    };
+    std::erase_if(findings_, is_obsolete);
+    std::erase_if(needs_, is_obsolete);
     while (const daemon::local_resource* const resource = running_ ? nullptr : next_due()) {
         const auto steps = steps_of(*resource);
-        running_ = {resource->name(), {{steps.begin(), steps.end()}, {}}, 0, began};
+        running_ = {
+            resource->name(), {{steps.begin(), steps.end()}, needs_of(*resource)}, 0, began};
         if (std::string text = obstacle_of_front_end(front_end_of_(resource->name()));
             !text.empty()) {
             running_->so_far.obstacles.push_back({std::move(text)});
@@ -133,7 +159,22 @@ void takeover_probe::go_on() {
         }
         note(check.obstacle(std::nullopt));
     }
-    end_check();
+    running_->has_checked_needs || running_->so_far.needs.empty() ? end_check() : check_needs();
+}
+
+void takeover_probe::check_needs() {
+    slot_.run(facts::program_for_needs(running_->so_far.needs),
+              [this](const services::program_slot::program_end& end) {
+                  const auto lacking = facts::lacking_needs(end.how, end.printed);
+                  running_->has_checked_needs = !end.lacks_resources;
+                  if (running_->has_checked_needs && lacking != "") {
+                      running_->so_far.obstacles.push_back(
+                          {lacking ? "a takeover would fail: " + *lacking
+                                   : "a takeover might fail: " + lacking.error().what,
+                           !lacking});
+                  }
+                  next_.set(std::chrono::seconds(end.lacks_resources ? 1 : 0));
+              });
 }
 
 void takeover_probe::note(const std::string& reason, bool is_slow_check) {

@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,9 +25,11 @@ public:
                    const pacemaker_probe& pacemaker,
                    std::function<std::string(const std::string&)> front_end_of);
 
+    // Notes what the services of another node take from it. True: that has changed.
+    bool peer_reported(const supervision::node_health& what);
     // Starts a check if one is due.
     void poll();
-    // A check with the present services has ended since this node was last Primary.
+    // A check with the present services and needs has ended since this node was last Primary.
     bool is_checked(const daemon::local_resource& resource) const;
     std::vector<supervision::fault> faults() const;
 
@@ -37,7 +40,8 @@ private:
     };
     struct finding {
         std::vector<services::service_step> steps;
-        std::vector<obstacle> obstacles;
+        std::set<std::string> needs;
+        std::vector<obstacle> obstacles{};
         arbiter::instant due_at = 0;
         bool is_undecided = false;
     };
@@ -46,12 +50,15 @@ private:
         finding so_far;
         std::size_t next_step = 0;
         arbiter::instant began = 0;
+        bool has_checked_needs = false;
     };
 
     std::span<const services::service_step> steps_of(const daemon::local_resource& resource) const;
     const finding* finding_of(const daemon::local_resource& resource) const;
     const daemon::local_resource* next_due() const;
+    const std::set<std::string>& needs_of(const daemon::local_resource& resource) const;
     void go_on();
+    void check_needs();
     void note(const std::string& reason, bool is_slow_check = false);
     void end_check();
     arbiter::instant now() const { return daemon::boot_time(); }
@@ -60,6 +67,7 @@ private:
     const pacemaker_probe& pacemaker_;
     const std::function<std::string(const std::string&)> front_end_of_;
     std::map<std::string, finding> findings_;
+    std::map<std::string, std::set<std::string>> needs_; // as a Primary has last reported them
     std::optional<running_check> running_;
     arbiter::instant pause_until_ = 0;
     services::program_slot slot_;

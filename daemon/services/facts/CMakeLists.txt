@@ -1,6 +1,6 @@
 lockstep_room(daemon/services/facts
-  SOURCES file_class.cpp inquiry.cpp listeners.cpp outside_writes.cpp process_facts.cpp service_files.cpp
-          storage_map.cpp unit_family.cpp
+  SOURCES data_report.cpp file_class.cpp inquiry.cpp listeners.cpp node_needs.cpp outside_writes.cpp
+          process_facts.cpp service_files.cpp storage_map.cpp unit_family.cpp
   DEPENDS kernel/base daemon/base/loop daemon/services/mounts daemon/base/process daemon/services/steps
   LIBRARIES tl::expected
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json)

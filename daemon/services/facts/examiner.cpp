@@ -105,6 +105,7 @@ void examiner::look() {
         }
         its.of_last_look.findings = findings_of_mounts(its.is, *storages);
         review_files(resource, its, *storages);
+        review_needs(its, *storages);
         if (listeners) {
             review_addresses(its, *listeners, storages->proc());
         } else if (!its.is.addresses.empty()) {
@@ -120,10 +121,23 @@ void examiner::look() {
     look_within(std::max<clock::duration>(is_unsettled ? soon : look_interval, 30 * took));
 }
 
+resource_names examiner::resources_of(const subject& service, storage_map& storages) {
+    resource_names all = service.resources;
+    for (const std::string& directory : service.mounts) {
+        // A bind mount shows a directory that another service may unmount.
+        if (const auto* const mount = storages.mount_on(directory);
+            mount != nullptr && mount->root == "/") {
+            all.merge(storages.of_mount(*mount).resources);
+        }
+    }
+    return all;
+}
+
 void examiner::look_at_processes(storage_map& storages) {
     members_.emplace();
     for (auto& [resource, its] : services_) {
-        members_->add(resource, its.lookup.units(), its.is.instances);
+        members_->add(resource, its.lookup.units(), its.is.instances, its.lookup.data().processes);
+        its.resources = resources_of(its.is, storages);
         its.seen = {};
     }
     std::map<pid_t, std::vector<process>> unmarked;
@@ -132,9 +146,13 @@ void examiner::look_at_processes(storage_map& storages) {
         if (!member) {
             continue;
         }
-        if (const auto owners = members_->owners_of(*member); !owners.empty()) {
-            take(*member, open_files_of(pid, storages), owners);
-        } else if (const pid_t server = members_->unmarked_server_of(*member); server != 0) {
+        const auto owners = members_->owners_of(*member);
+        for (const owner& each : owners) {
+            take(*member, open_files_of(pid, storages, services_.at(each.resource).resources),
+                 {each});
+        }
+        if (const pid_t server = owners.empty() ? members_->unmarked_server_of(*member) : 0;
+            server != 0) {
             unmarked[server].push_back(*member);
         }
     }
@@ -161,11 +179,10 @@ void examiner::adopt(const std::map<pid_t, std::vector<process>>& servers, stora
             without_process.insert(resource);
         }
     }
-    std::map<pid_t, open_files> files;
     std::map<pid_t, std::set<std::string>> users; // the resources whose mounts a server uses
     for (const auto& [server, members] : servers) {
         for (const process& member : members) {
-            const open_files& its = files[member.pid] = open_files_of(member.pid, storages);
+            const open_files its = open_files_of(member.pid, storages);
             for (const auto& [device, resource] : mounted) {
                 if (its.file_systems.contains(device)) {
                     users[server].insert(resource);
@@ -179,7 +196,8 @@ void examiner::adopt(const std::map<pid_t, std::vector<process>>& servers, stora
              users.contains(server) ? users[server] : without_process) {
             members_->adopt(server, resource);
             for (const process& member : members) {
-                take(member, files[member.pid], {{resource, "", false}});
+                take(member, open_files_of(member.pid, storages, services_.at(resource).resources),
+                     {{resource, "", false}});
             }
         }
     }
@@ -192,6 +210,8 @@ void examiner::take(const process& member, const open_files& files,
         start_time& oldest = seen.oldest.try_emplace(each.name, member.started).first->second;
         oldest = std::min(oldest, member.started);
         seen.sockets.insert(files.sockets.begin(), files.sockets.end());
+        services_.at(each.resource)
+            .network_mounts.insert(files.network_mounts.begin(), files.network_mounts.end());
     }
     for (const file_evidence& each : files.written) {
         note(each, member, owners);
@@ -211,7 +231,7 @@ bool examiner::note(const file_evidence& file, const process& writer,
     bool is_state = false;
     for (const owner& each : owners) {
         const auto its = services_.find(each.resource);
-        if (its == services_.end() ||
+        if (its == services_.end() || (each.is_named && !file.is_visible) ||
             class_of(file, its->second.is.local_files) != file_class::state) {
             continue;
         }
@@ -276,18 +296,58 @@ void examiner::review_files(const std::string& resource, service& its, storage_m
             return false; // its writer may be newer than this look, or about to rename it
         }
         // Nothing but the end of the writer can be known about a file that is not visible.
-        return write.is_visible ? is_gone(path) || storages.of_path(path) == storage::replicated
-                                : has_ended(write);
+        return write.is_visible
+                   ? is_gone(path) ||
+                         storages.of_path(path).for_service(its.resources) == storage::replicated
+                   : has_ended(write);
     });
-    for (auto& each : writes_.of(resource)) {
-        each.second.is_confirmed |= its.is.is_running && !held_.contains(each.first);
+    its.other_resources.clear();
+    const auto locate = [&](const std::string& path) {
+        const location place = storages.of_path(path);
+        for (const std::string& each : place.resources) {
+            if (!its.resources.contains(each)) {
+                its.other_resources.emplace(path, each);
+            }
+        }
+        return place;
+    };
+    for (auto& [path, write] : writes_.of(resource)) {
+        write.is_confirmed |= its.is.is_running && !held_.contains(path);
+        locate(path);
     }
     its.data_paths_outside.clear();
-    for (const std::string& path : its.lookup.data_paths()) {
-        if (class_of_data_path(path, its.is.local_files, storages) == file_class::state) {
-            its.data_paths_outside.push_back(mounts::real_path(path));
+    for (const std::string& path : its.lookup.data().paths) {
+        const std::string target = final_target(path);
+        const location place = locate(target);
+        if (place.is == storage::shared) {
+            its.network_mounts.insert(place.network_mount);
+        }
+        if (class_of_data_path(path, place.for_service(its.resources), its.is.local_files) ==
+            file_class::state) {
+            its.data_paths_outside.push_back(target);
         }
     }
+}
+
+// A network file system that a step mounts comes to the next node by that step.
+void examiner::review_needs(service& its, storage_map& storages) {
+    its.of_last_look.needs = its.lookup.data().needs;
+    if (its.network_mounts.empty()) {
+        return;
+    }
+    std::set<std::string> still_used;
+    for (const mounts::mount_entry& each : storages.mounts()) {
+        const std::string name = storages.of_mount(each).network_mount;
+        if (its.network_mounts.contains(name) &&
+            !is_declared_local(each.target, its.is.local_files) &&
+            std::ranges::none_of(its.is.mounts, [&each](const std::string& directory) {
+                return mounts::real_path(directory) == each.target;
+            })) {
+            still_used.insert(name);
+            its.of_last_look.needs.insert("mount " + name);
+        }
+    }
+    its.network_mounts = std::move(still_used);
 }
 
 bool examiner::is_socket_of(const service& its, const listener& socket) const {
@@ -330,7 +390,8 @@ void examiner::review_addresses(service& its, const std::vector<listener>& liste
         const auto is_kernels = [&](const listener& each) {
             return each.accepts(address) && may_be_kernel_socket_of(its, each, proc);
         };
-        return is_known && std::ranges::none_of(listeners, is_own) &&
+        return is_known && !its.lookup.data().listening.contains(address) &&
+               std::ranges::none_of(listeners, is_own) &&
                std::ranges::none_of(listeners, is_kernels);
     });
     if (deaf == its.is.addresses.end()) {
@@ -353,8 +414,12 @@ void examiner::tell() {
         now.unexamined = daemon::printable_line(daemon::cut_at_word(now.unexamined, 296));
         outside_writes::by_path files = writes_.of(resource);
         std::erase_if(files, [](const auto& each) { return !each.second.is_confirmed; });
-        if (auto state = finding_of_state(its.is, its.data_paths_outside, files)) {
-            now.findings.insert(now.findings.begin(), *std::move(state));
+        for (const auto& each :
+             {finding_of_state(its.is, its.data_paths_outside, files, its.other_resources),
+              finding_of_report(its.is, its.lookup.data())}) {
+            if (each) {
+                now.findings.insert(now.findings.begin(), *each);
+            }
         }
         if (std::exchange(its.told, now) != now) {
             changed[resource] = std::move(now);

@@ -43,7 +43,11 @@ private:
         subject is;
         service_lookup lookup;
         processes seen;
+        resource_names resources; // those of `is`, and those that its steps mount
         std::vector<std::string> data_paths_outside;
+        std::map<std::string, std::string> other_resources; // by the path of a file on one
+        // A service may open its files there only now and then, so a mount stays listed.
+        std::set<std::string> network_mounts;
         std::optional<clock::time_point> deaf_since; // nothing listens at one of its addresses
         answer of_last_look;                         // without the state that lies outside
         std::optional<answer> told;
@@ -58,6 +62,7 @@ private:
 
     void look_within(clock::duration time);
     void look();
+    static resource_names resources_of(const subject& service, storage_map& storages);
     void look_at_processes(storage_map& storages);
     void adopt(const std::map<pid_t, std::vector<process>>& servers, storage_map& storages);
     void take(const process& member, const open_files& files, const std::vector<owner>& owners);
@@ -66,6 +71,7 @@ private:
     bool note(const file_evidence& file, const process& writer, const std::vector<owner>& owners);
     void follow_renames();
     void review_files(const std::string& resource, service& its, storage_map& storages);
+    static void review_needs(service& its, storage_map& storages);
     void review_addresses(service& its, const std::vector<listener>& listeners, int proc);
     bool is_socket_of(const service& its, const listener& socket) const;
     bool may_be_kernel_socket_of(const service& its, const listener& socket, int proc);

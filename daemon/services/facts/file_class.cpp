@@ -30,6 +30,12 @@ bool matches_any(const std::string& path, std::span<const char* const> patterns)
 
 } // namespace
 
+storage location::for_service(const resource_names& own) const {
+    return is == storage::replicated && !std::ranges::includes(own, resources)
+               ? storage::other_resource
+               : is;
+}
+
 bool is_declared_local(const std::string& path, std::span<const std::string> local_files) {
     return std::ranges::any_of(
         local_files, [&](const std::string& each) { return matches(path, each.c_str()); });

@@ -4,6 +4,7 @@
 #pragma once
 
 #include <cstdint>
+#include <set>
 #include <span>
 #include <string>
 
@@ -14,6 +15,18 @@ enum class storage : std::uint8_t {
     shared,     // a network file system
     memory,     // tmpfs, and the kernel's own file systems
     local,
+    other_resource, // replicated, but it does not follow this service to the next node
+};
+
+using resource_names = std::set<std::string>;
+
+struct location {
+    storage is = storage::local;
+    resource_names resources{};  // those whose devices hold it
+    std::string network_mount{}; // "TYPE SOURCE DIRECTORY"
+
+    // For a service whose data may lie on these resources.
+    storage for_service(const resource_names& own) const;
 };
 
 enum class file_class : std::uint8_t {

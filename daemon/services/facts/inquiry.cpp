@@ -8,10 +8,11 @@
 
 namespace lockstep::facts {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(subject, units, instances, mounts, addresses, data_paths,
-                                   local_files, group, is_pacemakers, is_running, serial)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(subject, units, instances, mounts, addresses, all_addresses,
+                                   resources, data_paths, local_files, group, is_pacemakers,
+                                   is_running, serial)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(finding, kind, text, remedy)
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(answer, serial, unexamined, findings)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(answer, serial, unexamined, findings, needs)
 
 namespace {
 
@@ -89,6 +90,7 @@ subject subject_of(std::span<const services::service_step> steps,
         }
     }
     std::erase(made.instances, "");
+    made.all_addresses = made.addresses;
     std::erase_if(made.addresses, [&](const std::string& each) {
         return std::ranges::count(declared.unchecked_addresses, each) != 0;
     });

@@ -8,6 +8,7 @@
 #include <csignal>
 #include <cstdint>
 #include <map>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -25,8 +26,11 @@ struct subject {
     std::vector<std::string> units;
     // The instances of its agents and commands, as their processes have them in the environment.
     std::vector<std::string> instances;
-    std::vector<std::string> mounts; // directories
-    std::vector<std::string> addresses;
+    std::vector<std::string> mounts;    // directories
+    std::vector<std::string> addresses; // those at which it must listen
+    std::vector<std::string> all_addresses;
+    // Its own resource, and those that run before it on the same node.
+    std::set<std::string> resources;
     std::vector<std::string> data_paths;
     std::vector<std::string> local_files;
     std::string group; // the services of one group may listen at each other's addresses
@@ -65,6 +69,7 @@ struct answer {
     std::uint64_t serial = 0;
     std::string unexamined; // why the findings may be incomplete; empty: they are not
     std::vector<finding> findings;
+    std::set<std::string> needs{}; // see data_report
 
     bool operator==(const answer&) const = default;
 };

@@ -5,9 +5,11 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
+#include <iterator>
 #include <memory>
 #include <sstream>
 
@@ -90,11 +92,11 @@ std::vector<std::string> writable_mappings(pid_t pid) {
     return all;
 }
 
-std::optional<storage> storage_of(pid_t pid, const struct statx& file, storage_map& storages) {
+std::optional<location> location_of(pid_t pid, const struct statx& file, storage_map& storages) {
     if (S_ISBLK(file.stx_mode)) {
         return storages.of_device(makedev(file.stx_rdev_major, file.stx_rdev_minor));
     }
-    return S_ISREG(file.stx_mode)
+    return S_ISREG(file.stx_mode) || S_ISDIR(file.stx_mode)
                ? std::optional(storages.of_open_file(pid, file.stx_mnt_id, file_system_of(file)))
                : std::nullopt;
 }
@@ -169,7 +171,8 @@ std::vector<std::string> environment_of(pid_t pid) {
     return all;
 }
 
-open_files open_files_of(pid_t pid, storage_map& storages, bool wants_all) {
+open_files open_files_of(pid_t pid, storage_map& storages, const resource_names& own,
+                         bool wants_all) {
     open_files found;
     const auto examine = [&](const std::string& link, const std::string& descriptor) {
         const auto file = status_of(link);
@@ -180,14 +183,25 @@ open_files open_files_of(pid_t pid, storage_map& storages, bool wants_all) {
         if (S_ISSOCK(file->stx_mode)) {
             found.sockets.insert(file->stx_ino);
         }
-        const auto lies_on = storage_of(pid, *file, storages);
-        if (!lies_on || (lies_on != storage::local && !wants_all)) {
+        const auto place = location_of(pid, *file, storages);
+        if (!place) {
+            return;
+        }
+        const storage lies_on = place->for_service(own);
+        if (lies_on == storage::shared) {
+            found.network_mounts.insert(place->network_mount);
+        }
+        if (S_ISDIR(file->stx_mode) ||
+            (lies_on != storage::local && lies_on != storage::other_resource && !wants_all)) {
             return;
         }
         const int flags = descriptor.empty() ? O_RDWR : open_flags(pid, descriptor);
         if ((flags & O_ACCMODE) != O_RDONLY) {
-            add_written(link, *file, *lies_on,
+            add_written(link, *file, lies_on,
                         (flags & O_APPEND) == 0 && descriptor != "1" && descriptor != "2", found);
+            std::ranges::set_difference(
+                place->resources, own,
+                std::inserter(found.other_resources, found.other_resources.end()));
         }
     };
     examine(fmt::format("/proc/{}/cwd", pid), {});

@@ -40,11 +40,15 @@ std::vector<std::string> environment_of(pid_t pid);
 struct open_files {
     std::vector<file_evidence> written; // regular files and block devices, open or mapped
     std::set<ino_t> sockets;
-    std::set<dev_t> file_systems; // of all its files and its working directory
+    std::set<dev_t> file_systems;         // of all its files and its working directory
+    std::set<std::string> network_mounts; // of these too; see location
+    resource_names other_resources;       // of the written files
 };
 
-// `written` has the files that are not on local storage only if `wants_all`.
-open_files open_files_of(pid_t pid, storage_map& storages, bool wants_all = false);
+// `written` has the files on local storage and on other resources than `own`, and the rest only if
+// `wants_all`.
+open_files open_files_of(pid_t pid, storage_map& storages, const resource_names& own = {},
+                         bool wants_all = false);
 
 std::set<ino_t> sockets_of(pid_t pid);
 

@@ -1,9 +1,9 @@
 #include "daemon/services/facts/service_files.hpp"
 
 #include <map>
-#include <sstream>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/base/process/shell.hpp"
@@ -13,11 +13,11 @@
 
 namespace lockstep::facts {
 
-result<std::vector<written_file>> files_written_by(std::span<const std::string> units,
-                                                   std::span<const std::string> local_files) {
-    std::vector<written_file> all;
+result<written_files> files_written_by(std::span<const std::string> units,
+                                       std::span<const std::string> local_files) {
+    written_files made;
     if (units.empty()) {
-        return all;
+        return made;
     }
     const auto told = daemon::run_to_end(question_about_units(units));
     if (!told.good()) {
@@ -34,7 +34,12 @@ result<std::vector<written_file>> files_written_by(std::span<const std::string> 
         if (!member || !family.contains(member->unit)) {
             continue;
         }
-        for (const file_evidence& each : open_files_of(pid, *storages, true).written) {
+        open_files its = open_files_of(pid, *storages, {}, true);
+        made.resources.merge(its.other_resources);
+        for (file_evidence& each : its.written) {
+            if (each.lies_on == storage::other_resource) {
+                each.lies_on = storage::replicated; // the caller judges the resources
+            }
             const written_file found{each.path, member->name, class_of(each, local_files)};
             if (found.is == file_class::state || !by_path.contains(each.path)) {
                 by_path[each.path] = found;
@@ -42,58 +47,44 @@ result<std::vector<written_file>> files_written_by(std::span<const std::string> 
         }
     }
     for (auto& [path, each] : by_path) {
-        all.push_back(std::move(each));
+        made.all.push_back(std::move(each));
     }
-    return all;
+    return made;
 }
 
-daemon::program data_paths_program(const std::string& command) {
+daemon::program data_paths_program(const std::string& command,
+                                   std::span<const std::string> addresses) {
     daemon::program made = daemon::shell_program("cd /; " + command);
+    made.environment.push_back(fmt::format("{}={}", addresses_variable, fmt::join(addresses, " ")));
     made.limit = std::chrono::seconds(10);
     return made;
 }
 
-result<std::vector<std::string>> data_paths_in(const daemon::child_end& end,
-                                               std::string_view printed) {
+result<data_report> data_report_in(const daemon::child_end& end, std::string_view printed) {
     if (end.exit_code != 0) {
         return fail(fmt::format("the command of data-paths has failed: {}", end.text()));
     }
-    if (printed.size() >= data_paths_bytes_max) {
-        return fail("the command of data-paths prints 1 MiB or more");
-    }
-    std::vector<std::string> all;
-    std::istringstream lines{std::string(printed)};
-    for (std::string line; std::getline(lines, line);) {
-        if (line.starts_with('/')) {
-            all.push_back(line);
-        } else if (!line.empty()) {
-            return fail(fmt::format("the command of data-paths prints '{}', which is no whole path",
-                                    line.substr(0, 100)));
-        }
-    }
-    return all;
+    return parse_data_report(printed);
 }
 
-result<std::vector<std::string>> run_data_paths(const std::string& command) {
-    const auto done = daemon::run_to_end(data_paths_program(command));
-    return data_paths_in(done.end, done.output);
+// A server that does not run may have to be prepared before it can answer.
+result<data_report> run_data_paths(const std::string& command,
+                                   std::span<const std::string> addresses) {
+    daemon::program patient = data_paths_program(command, addresses);
+    patient.limit = std::chrono::minutes(5);
+    const auto done = daemon::run_to_end(patient);
+    return data_report_in(done.end, done.output);
 }
 
-file_class class_of_data_path(const std::string& path, std::span<const std::string> local_files,
-                              storage_map& storages) {
-    const storage lies_on = storages.of_path(path);
+file_class class_of_data_path(const std::string& path, storage lies_on,
+                              std::span<const std::string> local_files) {
     if (lies_on == storage::replicated || lies_on == storage::shared) {
         return file_class::replicated;
     }
     return is_declared_local(path, local_files) ||
-                   is_declared_local(mounts::real_path(path), local_files)
+                   is_declared_local(final_target(path), local_files)
                ? file_class::declared_local
                : file_class::state;
-}
-
-file_class class_of_data_path(const std::string& path, std::span<const std::string> local_files) {
-    auto storages = storage_map::read();
-    return storages ? class_of_data_path(path, local_files, *storages) : file_class::state;
 }
 
 } // namespace lockstep::facts

@@ -1,5 +1,7 @@
 #include "daemon/services/facts/service_findings.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "daemon/base/process/printable.hpp"
@@ -28,7 +30,7 @@ std::vector<finding> findings_of_mounts(const subject& service, storage_map& sto
     std::vector<finding> all;
     for (const std::string& directory : service.mounts) {
         const mounts::mount_entry* const mount = storages.mount_on(directory);
-        const storage lies_on = mount != nullptr ? storages.of_mount(*mount) : storage::memory;
+        const storage lies_on = mount != nullptr ? storages.of_mount(*mount).is : storage::memory;
         if (lies_on == storage::memory || lies_on == storage::shared) {
             continue;
         }
@@ -59,10 +61,31 @@ std::vector<finding> findings_of_mounts(const subject& service, storage_map& sto
     return all;
 }
 
+std::optional<finding> finding_of_report(const subject& service, const data_report& report) {
+    const auto fault = std::ranges::find_if(report.faults, [&](const unreplicated& each) {
+        return !is_declared_local(each.path, service.local_files);
+    });
+    if (report.copies.empty() && fault == report.faults.end()) {
+        return std::nullopt;
+    }
+    const auto line = [](const std::string& text) {
+        return daemon::printable_line(daemon::cut_at_word(text, 2 * shown_bytes_max));
+    };
+    if (!report.copies.empty()) {
+        return finding{finding_kind::state_outside, line(report.copies.front().text),
+                       line(report.copies.front().remedy)};
+    }
+    return finding{finding_kind::state_outside, line(fault->text),
+                   fmt::format("{}. If a failover may leave {} behind, list it {}",
+                               line(fault->remedy), shown(fault->path),
+                               declaration(service, "local-files"))};
+}
+
 // The text has no count, because each change of it is logged and sent to all nodes.
 std::optional<finding> finding_of_state(const subject& service,
                                         const std::vector<std::string>& data_paths,
-                                        const outside_writes::by_path& written) {
+                                        const outside_writes::by_path& written,
+                                        const std::map<std::string, std::string>& other_resources) {
     if (data_paths.empty() && written.empty()) {
         return std::nullopt;
     }
@@ -72,6 +95,18 @@ std::optional<finding> finding_of_state(const subject& service,
             : fmt::format("the service's process {} {} {}", shown(written.begin()->second.process),
                           service.is_running ? "writes" : "has written",
                           shown(written.begin()->first));
+    if (const auto other =
+            other_resources.find(data_paths.empty() ? written.begin()->first : data_paths.front());
+        other != other_resources.end()) {
+        return finding{finding_kind::state_outside,
+                       fmt::format("{}, which lies on the resource {} and may move without it",
+                                   first, other->second),
+                       service.is_pacemakers
+                           ? "Move the data, or mount that resource in the group of this service"
+                           : fmt::format("Move the data, or add 'with {};' to this resource in "
+                                         "lockstep.conf, and run lockstep apply",
+                                         other->second)};
+    }
     if (data_paths.empty() && !written.begin()->second.is_visible) {
         return finding{
             finding_kind::state_outside,

@@ -12,7 +12,7 @@ namespace lockstep::facts {
 using program_end = services::program_slot::program_end;
 
 service_lookup::service_lookup(qb_loop_t* loop, std::function<void()> changed)
-    : changed_(std::move(changed)), slot_(loop, data_paths_bytes_max),
+    : changed_(std::move(changed)), slot_(loop, data_report_bytes_max),
       next_(loop, [this] { ask_systemd(); }) {}
 
 void service_lookup::begin(const subject& service, std::size_t services) {
@@ -20,7 +20,7 @@ void service_lookup::begin(const subject& service, std::size_t services) {
         units_ = {{service.units.begin(), service.units.end()}, {}};
     }
     if (service.data_paths != service_.data_paths) {
-        data_paths_.clear();
+        data_ = {};
     }
     service_ = service;
     services_ = services;
@@ -48,24 +48,25 @@ void service_lookup::ask_systemd() {
 }
 
 // The commands may need the running server, and its files on the mount.
-void service_lookup::run_command(std::size_t index, std::vector<std::string> so_far) {
+void service_lookup::run_command(std::size_t index, data_report so_far) {
     if (index == service_.data_paths.size() || !service_.is_running) {
         slot_.cancel();
-        if (std::exchange(data_paths_, so_far) != so_far) {
+        if (std::exchange(data_, so_far) != so_far) {
             changed_();
         }
         end_round({});
         return;
     }
-    slot_.run(data_paths_program(service_.data_paths[index]),
+    slot_.run(data_paths_program(service_.data_paths[index], service_.all_addresses),
               [this, index, so_far = std::move(so_far)](const program_end& end) {
-                  auto paths = data_paths_in(end.how, end.printed);
-                  if (!paths) {
-                      end_round(paths.error().what);
+                  const auto more = data_report_in(end.how, end.printed);
+                  if (!more) {
+                      end_round(more.error().what);
                       return;
                   }
-                  paths->insert(paths->begin(), so_far.begin(), so_far.end());
-                  run_command(index + 1, *std::move(paths));
+                  data_report all = so_far;
+                  all.add(*more);
+                  run_command(index + 1, std::move(all));
               });
 }
 

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/services/facts/data_report.hpp"
 #include "daemon/services/facts/inquiry.hpp"
 #include "daemon/services/facts/unit_family.hpp"
 #include "daemon/services/steps/program_slot.hpp"
@@ -23,7 +24,7 @@ public:
 
     // Both are the last that were found.
     const unit_family& units() const { return units_; }
-    const std::vector<std::string>& data_paths() const { return data_paths_; }
+    const data_report& data() const { return data_; }
     // Why these two may be incomplete; empty if they are not.
     const std::string& problem() const { return problem_; }
 
@@ -31,14 +32,14 @@ private:
     using clock = std::chrono::steady_clock;
 
     void ask_systemd();
-    void run_command(std::size_t index, std::vector<std::string> so_far);
+    void run_command(std::size_t index, data_report so_far);
     void end_round(const std::string& problem);
 
     const std::function<void()> changed_;
     subject service_;
     std::size_t services_ = 1;
     unit_family units_;
-    std::vector<std::string> data_paths_;
+    data_report data_;
     std::string problem_;
     clock::time_point began_;
     services::program_slot slot_;

@@ -28,12 +28,15 @@ std::string instance_in_environment(pid_t pid) {
 } // namespace
 
 void service_members::add(const std::string& resource, const unit_family& units,
-                          const std::vector<std::string>& instances) {
+                          const std::vector<std::string>& instances, const std::set<pid_t>& named) {
     for (const std::string& each : units.names) {
         units_.emplace(each, resource);
     }
     for (const std::string& each : instances) {
         instances_.emplace(each, resource);
+    }
+    for (const pid_t each : named) {
+        named_.emplace(each, resource);
     }
 }
 
@@ -64,6 +67,13 @@ service_members::origin service_members::origin_of(const process& member) {
 
 std::vector<owner> service_members::owners_of(const process& member) {
     std::vector<owner> all;
+    for (auto [each, end] = named_.equal_range(member.pid); each != end; ++each) {
+        all.push_back({.resource = each->second, .name = member.name, .is_named = true});
+    }
+    // Lockstep's own units only tell an engine to start the processes that data-paths names.
+    if (!all.empty() || member.unit.starts_with("lockstep-")) {
+        return all;
+    }
     const auto add = [&all](const auto& index, const auto& key, const std::string& name,
                             bool is_unit) {
         for (auto [each, end] = index.equal_range(key); each != end; ++each) {

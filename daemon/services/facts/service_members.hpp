@@ -2,10 +2,12 @@
 //
 // A unit has its control group. What an agent or a command leaves running has the step's instance
 // in its environment, or an ancestor that has. The programs that the cluster manager still waits
-// for, such as a monitor, are no part of the service.
+// for, such as a monitor, are no part of the service. The command of data-paths names the
+// processes that another daemon runs for the service, such as containers.
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -19,12 +21,14 @@ struct owner {
     std::string resource;
     std::string name; // of the unit or the instance; empty for an adopted process
     bool is_unit = false;
+    // A command of data-paths has named the process, and judges what it writes in its own root.
+    bool is_named = false;
 };
 
 class service_members {
 public:
     void add(const std::string& resource, const unit_family& units,
-             const std::vector<std::string>& instances);
+             const std::vector<std::string>& instances, const std::set<pid_t>& named);
     std::vector<owner> owners_of(const process& member);
 
     // Many servers overwrite their environment. They still run in the control group of the cluster
@@ -44,9 +48,10 @@ private:
     origin origin_of(const process& member);
 
     const std::string own_unit_ = read_process(::getpid()).value_or(process{}).unit;
-    std::multimap<std::string, std::string> units_; // the values of all three are resources
+    std::multimap<std::string, std::string> units_; // the values of all four are resources
     std::multimap<std::string, std::string> instances_;
     std::multimap<pid_t, std::string> adopted_;
+    std::multimap<pid_t, std::string> named_;
     std::map<pid_t, origin> origins_;
 };
 

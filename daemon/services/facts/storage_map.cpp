@@ -19,6 +19,9 @@ namespace {
 
 namespace fs = std::filesystem;
 
+constexpr const char* by_resource = "/dev/drbd/by-res"; // it has NAME, or NAME/VOLUME
+constexpr int symbolic_links_max = 40;
+
 constexpr auto network_types =
     std::to_array<std::string_view>({"nfs", "nfs4", "cifs", "smb3", "ceph", "lustre", "gfs2",
                                      "ocfs2", "fuse.glusterfs", "fuse.ceph-fuse", "fuse.sshfs"});
@@ -39,6 +42,19 @@ dev_t number_in(const fs::path& directory) {
 
 } // namespace
 
+std::string final_target(const std::string& path) {
+    fs::path found = path;
+    for (int count = 0; count < symbolic_links_max; ++count) {
+        std::error_code is_no_link;
+        const fs::path target = fs::read_symlink(found, is_no_link);
+        if (is_no_link) {
+            break;
+        }
+        found = found.parent_path() / target;
+    }
+    return mounts::real_path(found);
+}
+
 result<storage_map> storage_map::read() {
     storage_map made;
     made.proc_.reset(::open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
@@ -53,8 +69,14 @@ result<storage_map> storage_map::read() {
     std::error_code code;
     for (const auto& each : fs::directory_iterator("/dev", code)) {
         if (each.path().filename().string().starts_with("drbd")) {
-            made.replicas_.insert(mounts::number_of_device(each.path()));
+            made.replicas_.try_emplace(mounts::number_of_device(each.path()));
         }
+    }
+    std::error_code no_links;
+    for (fs::recursive_directory_iterator each(by_resource, no_links), end;
+         !no_links && each != end; each.increment(no_links)) {
+        made.replicas_[mounts::number_of_device(each->path())].insert(
+            *each->path().lexically_relative(by_resource).begin());
     }
     made.replicas_.erase(0);
     return code ? fail_errno(code.value(), "cannot list /dev")
@@ -68,11 +90,13 @@ const mounts::mount_entry* storage_map::mount_on(const std::string& directory) c
     return found != mounts_.end() && found->target == real ? &*found : nullptr;
 }
 
-bool storage_map::is_stacked_on_replicas(dev_t block_device) {
+// A stacked device is replicated only if all devices below it are.
+location storage_map::of_devices_below(dev_t block_device) {
     const fs::path directory =
         fmt::format("/sys/dev/block/{}:{}", major(block_device), minor(block_device));
     if (std::string image; std::getline(std::ifstream(directory / "loop/backing_file"), image)) {
-        return of_path(image) == storage::replicated;
+        const location found = of_path(image);
+        return found.is == storage::replicated ? found : location{};
     }
     std::error_code ignored;
     std::vector<dev_t> below;
@@ -82,68 +106,78 @@ bool storage_map::is_stacked_on_replicas(dev_t block_device) {
     for (const auto& each : fs::directory_iterator(directory / "slaves", ignored)) {
         below.push_back(number_in(each.path()));
     }
-    return !below.empty() && std::ranges::all_of(below, [this](dev_t each) {
-        return of_device(each) == storage::replicated;
-    });
+    location made{below.empty() ? storage::local : storage::replicated};
+    for (const dev_t each : below) {
+        location its = of_device(each);
+        if (its.is != storage::replicated) {
+            return {};
+        }
+        made.resources.merge(its.resources);
+    }
+    return made;
 }
 
 // The entry exists before the search, because a mount may cover the image of its own loop device.
-storage storage_map::of_device(dev_t block_device) {
-    const auto [known, is_new] = devices_.try_emplace(block_device, storage::local);
-    if (is_new && (replicas_.contains(block_device) || is_stacked_on_replicas(block_device))) {
-        known->second = storage::replicated;
+location storage_map::of_device(dev_t block_device) {
+    const auto [known, is_new] = devices_.try_emplace(block_device);
+    if (is_new) {
+        const auto replica = replicas_.find(block_device);
+        known->second = replica != replicas_.end() ? location{storage::replicated, replica->second}
+                                                   : of_devices_below(block_device);
     }
     return known->second;
 }
 
-storage storage_map::of_mount(const mounts::mount_entry& mount) {
+location storage_map::of_mount(const mounts::mount_entry& mount) {
     if (std::ranges::count(network_types, mount.type) != 0) {
-        return storage::shared;
+        return {
+            storage::shared, {}, fmt::format("{} {} {}", mount.type, mount.source, mount.target)};
     }
     if (std::ranges::count(memory_types, mount.type) != 0) {
-        return storage::memory;
+        return {storage::memory};
     }
     if (major(mount.device) != 0) {
         return of_device(mount.device);
     }
     return mount.source.starts_with("/dev/") ? of_device(mounts::number_of_device(mount.source))
-                                             : storage::local;
+                                             : location{};
 }
 
-storage storage_map::of_open_file(pid_t process, mounts::mount_id mount, dev_t file_system) {
+location storage_map::of_open_file(pid_t process, mounts::mount_id mount, dev_t file_system) {
     if (const auto known = known_mounts_.find(mount); known != known_mounts_.end()) {
         return known->second;
     }
-    const auto search = [&](const mounts::mount_table& table) -> std::optional<storage> {
-        const auto found = std::ranges::find_if(table, [&](const mounts::mount_entry& each) {
-            return each.id == mount || each.device == file_system;
-        });
+    const auto search = [&](const mounts::mount_table& table) -> std::optional<location> {
+        auto found = std::ranges::find(table, mount, &mounts::mount_entry::id);
+        if (found == table.end()) {
+            found = std::ranges::find(table, file_system, &mounts::mount_entry::device);
+        }
         return found != table.end() ? std::optional(of_mount(*found)) : std::nullopt;
     };
     auto found = search(mounts_);
     if (!found) {
         const auto table = mounts::read_mount_table(proc(), std::to_string(process));
         if (!table) {
-            return storage::memory; // the process has ended
+            return {storage::memory}; // the process has ended
         }
         found = search(*table);
     }
     // No table lists the kernel's internal mounts, or one that was unmounted lazily.
-    return known_mounts_[mount] =
-               found.value_or(major(file_system) != 0 ? of_device(file_system) : storage::memory);
+    return known_mounts_[mount] = found.value_or(
+               major(file_system) != 0 ? of_device(file_system) : location{storage::memory});
 }
 
-storage storage_map::of_path(const std::string& path) {
+location storage_map::of_path(const std::string& path) {
     if (const dev_t device = mounts::number_of_device(path); device != 0) {
         return of_device(device);
     }
-    for (fs::path each = path; each.has_relative_path(); each = each.parent_path()) {
+    for (fs::path each = final_target(path); each.has_relative_path(); each = each.parent_path()) {
         if (const auto mount = mounts::mount_at(proc(), AT_FDCWD, each)) {
             const auto found = std::ranges::find(mounts_, *mount, &mounts::mount_entry::id);
-            return found != mounts_.end() ? of_mount(*found) : storage::local;
+            return found != mounts_.end() ? of_mount(*found) : location{};
         }
     }
-    return storage::local;
+    return {};
 }
 
 } // namespace lockstep::facts

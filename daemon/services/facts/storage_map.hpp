@@ -6,7 +6,6 @@
 
 #include <map>
 #include <optional>
-#include <set>
 #include <string>
 
 #include "daemon/services/facts/file_class.hpp"
@@ -14,6 +13,9 @@
 #include "kernel/base/owned_fd.hpp"
 
 namespace lockstep::facts {
+
+// The real path, also of a symbolic link that leads nowhere.
+std::string final_target(const std::string& path);
 
 class storage_map {
 public:
@@ -24,22 +26,23 @@ public:
     // The mount that is visible at exactly this directory. Null: it is no mount point.
     const mounts::mount_entry* mount_on(const std::string& directory) const;
 
-    storage of_device(dev_t block_device);
-    storage of_mount(const mounts::mount_entry& mount);
+    location of_device(dev_t block_device);
+    location of_mount(const mounts::mount_entry& mount);
     // `mount` may belong to the mount namespace of that process.
-    storage of_open_file(pid_t process, mounts::mount_id mount, dev_t file_system);
-    // A path that does not exist yet lies where its nearest directory does.
-    storage of_path(const std::string& path);
+    location of_open_file(pid_t process, mounts::mount_id mount, dev_t file_system);
+    // A path that does not exist yet lies where its nearest directory does, and a symbolic link
+    // lies where its target would.
+    location of_path(const std::string& path);
 
 private:
     storage_map() = default;
-    bool is_stacked_on_replicas(dev_t block_device);
+    location of_devices_below(dev_t block_device);
 
     owned_fd proc_;
     mounts::mount_table mounts_;
-    std::set<dev_t> replicas_;
-    std::map<dev_t, storage> devices_;
-    std::map<mounts::mount_id, storage> known_mounts_;
+    std::map<dev_t, resource_names> replicas_; // a device without a link in by-res has no name
+    std::map<dev_t, location> devices_;
+    std::map<mounts::mount_id, location> known_mounts_;
 };
 
 } // namespace lockstep::facts

@@ -41,7 +41,7 @@ void write_watch::follow(storage_map& storages) {
     for (const mounts::mount_entry& each : storages.mounts()) {
         // The server of a FUSE file system may hang, and an engine is one.
         if (events_ == nullptr || each.is_read_only || each.type.starts_with("fuse") ||
-            storages.of_mount(each) != storage::local) {
+            storages.of_mount(each).is != storage::local) {
             continue;
         }
         followed_.emplace(each.id, each.device);

@@ -3,7 +3,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "daemon/services/facts/service_files.hpp"
+#include "daemon/services/facts/data_report.hpp"
 #include "daemon/services/facts/unit_family.hpp"
 
 using namespace lockstep;
@@ -13,8 +13,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     if (facts::parse_unit_family(text).contains("")) {
         std::abort(); // every process without a unit would belong to the service
     }
-    if (const auto paths = facts::data_paths_in({.exit_code = 0}, text)) {
-        for (const std::string& each : *paths) {
+    if (const auto report = facts::parse_data_report(text)) {
+        for (const std::string& each : report->paths) {
             if (!each.starts_with('/')) {
                 std::abort();
             }

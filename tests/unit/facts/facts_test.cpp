@@ -62,7 +62,7 @@ void the_kernel_tells_what_a_process_writes(void**) {
         ::mmap(nullptr, 1, PROT_WRITE, MAP_SHARED, opened("mapped", O_RDWR).get(), 0);
     auto storages = storage_map::read().value();
     words found;
-    for (const file_evidence& each : open_files_of(::getpid(), storages, true).written) {
+    for (const file_evidence& each : open_files_of(::getpid(), storages, {}, true).written) {
         if (each.path.starts_with(directory) && each.has_content) {
             found.push_back(each.path.substr(directory.size()) +
                             (each.is_random_access ? "+" : ""));
@@ -91,11 +91,11 @@ void a_unit_stands_for_its_members(void**) {
 }
 
 void data_paths_are_whole_paths_from_a_command_that_succeeds(void**) {
-    assert_true(run_data_paths("echo /a; echo; echo '/b c'") == (words{"/a", "/b c"}));
+    assert_true(run_data_paths("echo /a; echo; echo '/b c'")->paths == (words{"/a", "/b c"}));
     assert_non_null(std::strstr(run_data_paths("echo a").error().what.c_str(), "'a'"));
     assert_non_null(std::strstr(run_data_paths("echo no >&2; false").error().what.c_str(), "no"));
-    assert_true(class_of_data_path("/tmp/none/a", {}) == file_class::state);
-    assert_true(class_of_data_path("/tmp/none/a", words{"/tmp/none"}) ==
+    assert_true(class_of_data_path("/tmp/none/a", storage::local, {}) == file_class::state);
+    assert_true(class_of_data_path("/tmp/none/a", storage::local, words{"/tmp/none"}) ==
                 file_class::declared_local);
 }
 
@@ -114,7 +114,7 @@ void declarations_are_no_steps_and_reach_pacemaker(void**) {
     services::add_declarations(services::meta_attributes_for(read.declared), back);
     assert_true(back.local_files == read.declared.local_files);
     assert_true(back.unchecked_addresses == words{"fd00::1"});
-    assert_true(run_data_paths(back.data_paths.at(0)) == (words{"/a", "/b"}));
+    assert_true(run_data_paths(back.data_paths.at(0))->paths == (words{"/a", "/b"}));
     for (const char* wrong : {"local-files /a unit b;", "local-files;", "data-paths echo /a;",
                               "unchecked-addresses 192.0.2.1/24;"}) {
         assert_string_equal(with(wrong).error().where.c_str(), "f:1");

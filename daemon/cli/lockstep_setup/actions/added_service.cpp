@@ -164,6 +164,10 @@ result<> begin_replication::run(driver& with) const {
         .and_then([&] { return promote_here(with, resource, clone); });
 }
 
+result<> run_recipe_command::run(driver&) const {
+    return setup::run_shell(command);
+}
+
 result<> await_added_service::run(driver& with) const {
     return first_start(*this, with).run();
 }

@@ -37,4 +37,13 @@ struct await_added_service {
     LOCKSTEP_FIELDS(await_added_service, resource, primitives, checks, limit_s)
 };
 
+// A command of the statement `hand-over`.
+struct run_recipe_command {
+    static constexpr const char* name = "run-recipe-command";
+    std::string command{};
+
+    result<> run(driver& with) const;
+    LOCKSTEP_FIELDS(run_recipe_command, command)
+};
+
 } // namespace lockstep::daemon
