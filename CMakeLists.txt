@@ -80,7 +80,7 @@ set(LOCKSTEP_ROOMS
     daemon/base/loop daemon/base/process daemon/base/log daemon/base/xml
     daemon/arbiter daemon/config daemon/placement daemon/cluster/corosync daemon/cluster/store
     daemon/services/mounts daemon/services/steps daemon/services/facts daemon/services/address
-    daemon/services/rehearsal
+    daemon/services/rehearsal daemon/services/containers daemon/services/guests
     daemon/fencing daemon/handlers
     daemon/pacemaker/cib daemon/pacemaker/fence_handlers daemon/pacemaker/scores daemon/pacemaker/forecast
     daemon/supervision daemon/resource daemon/core
@@ -91,7 +91,7 @@ set(LOCKSTEP_ROOMS
     ocf conf doc/man)
 if(LOCKSTEP_CORE)
   list(REMOVE_ITEM LOCKSTEP_ROOMS agent/drbdmon agent/monitoring agent/scrub agent/snapshot agent/divergence ocf doc/man)
-  list(FILTER LOCKSTEP_ROOMS EXCLUDE REGEX "^daemon/(pacemaker|cli)/")
+  list(FILTER LOCKSTEP_ROOMS EXCLUDE REGEX "^daemon/(pacemaker/|cli/|services/(containers|guests))")
   list(APPEND LOCKSTEP_ROOMS daemon/cli/lockstep)
 endif()
 file(REMOVE ${CMAKE_BINARY_DIR}/daemon/lockstepd) # in a build of 0.3.0 that is the program, not a folder
@@ -119,7 +119,7 @@ add_custom_target(programs DEPENDS lockstep-engine lockstep-notify lockstep-scop
 if(NOT LOCKSTEP_CORE)
   add_dependencies(programs lockstep-fence-handler lockstep-promotion-scores lockstep-stonith lockstep-ocf-drbd
                    lockstep-forecast lockstep-exporter check_drbd drbdmon lockstep-setup lockstep-scrub lockstep-divergence
-                   lockstep-snapshot lockstep-rehearse lockstep-takeover manual)
+                   lockstep-snapshot lockstep-rehearse lockstep-takeover lockstep-compose lockstep-guest manual)
 endif()
 
 if(LOCKSTEP_TESTS)

@@ -8,6 +8,10 @@ install(DIRECTORY ansible recipes DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep)
 install(DIRECTORY DESTINATION /etc/lockstep/recipes) # for the administrator's own
 install(FILES not-rehearsed DESTINATION ${CMAKE_INSTALL_DATADIR}/lockstep)
 install(DIRECTORY recipe-helpers/ DESTINATION lib/lockstep/recipes USE_SOURCE_PERMISSIONS)
+install(CODE "
+  set(recipes \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/lib/lockstep/recipes\")
+  file(CREATE_LINK ../lockstep-compose \"\${recipes}/compose\" SYMBOLIC)
+  file(CREATE_LINK ../lockstep-guest \"\${recipes}/libvirt\" SYMBOLIC)")
 install(DIRECTORY systemd/ DESTINATION lib/systemd/system)
 install(DIRECTORY scripts/ DESTINATION lib/drbd/scripts USE_SOURCE_PERMISSIONS)
 install(PROGRAMS linstor/cat DESTINATION lib/drbd/linstor)

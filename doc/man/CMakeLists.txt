@@ -39,7 +39,7 @@ also_named(drbd.service.8 drbd@.service.8 drbd@.target.8 drbd-configured.target.
            drbd-wait-promotable@.service.8 drbdlinksclean.service.8 lockstep-leave.service.8
            lockstepd.service.8 ocf.ra@.service.8 drbd-service-shim.sh.8 drbd-wait-promotable.sh.8
            ocf.ra.wrapper.sh.8 drbd-device-names.sh.8)
-also_named(lockstep.8 lockstep-compose@.service.8 lockstep-guest@.service.8)
+also_named(lockstep.8 lockstep-compose.8 lockstep-guest.8 lockstep-compose@.service.8 lockstep-guest@.service.8)
 also_named(drbddisk.8 drbd.sh.8)
 also_named(lockstep-exporter.8 check_drbd.8 lockstep-exporter.service.8)
 also_named(drbdlinks.8 drbdlinks.conf.5 ocf_lockstep_drbdlinks.7 ocf_tummy_drbdlinks.7)

@@ -1,5 +1,5 @@
 # A boot sector that counts in the next sector of its disk, through the BIOS. After each write it prints the number in
-# hexadecimal on the serial port.
+# hexadecimal on the serial port. It turns the machine off at the power button; the ports are those of QEMU's ACPI.
         .code16
         ljmp $0, $start
 start:  xor %ax, %ax
@@ -7,6 +7,9 @@ start:  xor %ax, %ax
         mov %ax, %ss
         mov $0x7c00, %sp
         sti
+        mov $0x100, %ax
+        mov $0x602, %dx
+        out %ax, %dx
         mov $0x4200, %ax
         call transfer
 next:   incw 0x8000
@@ -26,7 +29,17 @@ digit:  rol $4, %bx
         mov $10, %al
         out %al, %dx
         hlt
-        jmp next
+        hlt
+        hlt
+        mov $0x600, %dx
+        in %dx, %ax
+        test $0x100, %ax
+        jz next
+        mov $0x2000, %ax
+        mov $0x604, %dx
+        out %ax, %dx
+off:    hlt
+        jmp off
 
 transfer:
         mov $packet, %si
