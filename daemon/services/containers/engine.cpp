@@ -51,6 +51,11 @@ bool is_same_directory(const fs::path& one, const fs::path& other) {
 
 } // namespace
 
+daemon::program with_errors_as_output(daemon::program what) {
+    what.words.insert(what.words.begin(), {"sh", "-c", R"(exec "$@" 2>&1)", "sh"});
+    return what;
+}
+
 invocation invocation::of(const container& any) {
     return {any.project, are_default_files(any) ? words{} : any.files, any.environment_files};
 }
@@ -136,16 +141,19 @@ result<std::set<std::string>> engine::created_for(const std::string& name, const
         });
 }
 
-// podman-compose 1.0.3 has no command `config`, but its dry run prints each call of podman. The
-// later ones read an `env_file` only in that run.
+// podman-compose prints whole paths only in the calls of podman that its dry run shows, and reads
+// an `env_file` only there. Its release 1.0.3 has neither `config` nor --verbose.
 result<definition> engine::read_definition(const invocation& how) const {
     definition made;
-    const auto watched = [&](const words& arguments) {
-        return output_of(run_watched(compose_program(how, arguments), made.read_files), "compose");
+    const auto watched = [&](const daemon::program& what) {
+        return output_of(run_watched(what, made.read_files), "compose");
     };
-    const auto listed = watched({"config", "--services"});
-    const auto printed = watched(is_podman() ? words{"--dry-run", "up", "--no-start", "--no-build"}
-                                             : words{"config"});
+    const auto listed = watched(compose_program(how, {"config", "--services"}));
+    const words dry_run = {"--dry-run", "up", "--no-start", "--no-build"};
+    const auto printed = watched(
+        !is_podman() ? compose_program(how, {"config"})
+        : listed     ? with_errors_as_output(compose_program(how, joined({"--verbose"}, dry_run)))
+                     : compose_program(how, dry_run));
     if (!listed && !printed) {
         return tl::unexpected(printed.error());
     }
@@ -155,36 +163,43 @@ result<definition> engine::read_definition(const invocation& how) const {
             made.services.insert(each.substr(listed ? 0 : label.size()));
         }
     }
-    made.text = listed && is_podman() ? "" : printed.value_or("");
+    // Later releases of podman-compose show no call for a project that has not changed.
+    made.text =
+        printed && (!is_podman() || printed->find(label) != std::string::npos) ? *printed : "";
     std::erase_if(made.read_files, is_file_of_compose);
     return made.services.empty() ? fail("compose finds no service in this project", project_)
                                  : result<definition>(made);
 }
 
-result<inventory> engine::create(const invocation& how) const {
-    return read_definition(how).and_then(
-        [&](const definition& wanted) { return create(how, wanted); });
+result<inventory> creation::of(const definition& wanted) const {
+    for (const std::string& each : wanted.services) {
+        if (std::ranges::count(found.own, each, &container::service) == 0) {
+            return fail(fmt::format("compose has created no container for the service {}: {}", each,
+                                    complaint));
+        }
+    }
+    return inventory{those(found.own,
+                           [&wanted](const container& each) {
+                               return !each.is_one_off && wanted.services.contains(each.service);
+                           }),
+                     found.others};
 }
 
-// podman-compose exits with 0 although it could not create a container.
-result<inventory> engine::create(const invocation& how, const definition& wanted) const {
+result<creation> engine::try_to_create(const invocation& how) const {
     const daemon::finished_program done = daemon::run_to_end(
         compose_program(how, {"up", "--no-start", "--no-recreate"}), inspection_bytes_max);
     return output_of(done, "compose up")
         .and_then([this](const std::string&) { return list(); })
-        .and_then([&](inventory made) -> result<inventory> {
-            for (const std::string& each : wanted.services) {
-                if (std::ranges::count(made.own, each, &container::service) == 0) {
-                    return fail(
-                        fmt::format("compose has created no container for the service {}: {}", each,
-                                    last_part(done.end.complaint)));
-                }
-            }
-            std::erase_if(made.own, [&wanted](const container& each) {
-                return each.is_one_off || !wanted.services.contains(each.service);
-            });
-            return made;
+        .map([&done](inventory found) {
+            return creation{std::move(found), last_part(done.end.complaint)};
         });
+}
+
+result<inventory> engine::create(const invocation& how) const {
+    return read_definition(how).and_then([&](const definition& wanted) {
+        return try_to_create(how).and_then(
+            [&wanted](const creation& made) { return made.of(wanted); });
+    });
 }
 
 result<> engine::run_for(words command, const std::vector<container>& all) const {

@@ -34,6 +34,15 @@ struct definition {
     std::set<std::string> read_files{};
 };
 
+// podman-compose exits with 0 although it could not create a container.
+struct creation {
+    inventory found;
+    std::string complaint;
+
+    // The containers of these services. It fails if one has none.
+    result<inventory> of(const definition& wanted) const;
+};
+
 class engine {
 public:
     engine(std::string program, std::string project)
@@ -51,9 +60,9 @@ public:
     // `kind` is "network" or "volume".
     result<std::set<std::string>> created_for(const std::string& name, const char* kind) const;
     result<definition> read_definition(const invocation& how) const;
-    // It keeps the containers that exist, and fails if a service has none afterwards.
+    // Both keep the containers that exist. The second fails if a service has none afterwards.
+    result<creation> try_to_create(const invocation& how) const;
     result<inventory> create(const invocation& how) const;
-    result<inventory> create(const invocation& how, const definition& wanted) const;
     // For commands such as {"stop"}; without containers it does nothing.
     result<> run_for(words command, const std::vector<container>& all) const;
     // Docker would start them at boot. podman cannot change the policy; see project_service.
@@ -68,6 +77,8 @@ private:
     std::string program_;
     std::string project_;
 };
+
+daemon::program with_errors_as_output(daemon::program what);
 
 template <class Test>
 std::vector<container> those(std::vector<container> all, const Test& test) {

@@ -120,7 +120,9 @@ result<> restore(const engine& in, const original_project& original) {
         .and_then([&](const inventory& found) { return in.remove(those(found.own, is_ours)); })
         .and_then([&] { return in.create(original.how); })
         .and_then([&](const inventory& made) {
-            result<> done = restore_volumes(original, made.own);
+            result<> done = check_sources(original.sources, made.own).and_then([&] {
+                return restore_volumes(original, made.own);
+            });
             for (const container& each : made.own) {
                 if (const auto policy = original.restart_policies.find(each.id);
                     policy != original.restart_policies.end() && !in.is_podman()) {
@@ -210,6 +212,7 @@ result<> hand_over(const std::string& resource, const engine& in) {
     return in.list().and_then([&](const inventory& found) {
         original_project now{found.own.empty() ? invocation{} : invocation::of(found.own.back())};
         now.was_running = std::ranges::any_of(found.own, &container::runs);
+        now.sources = bind_sources_of(found.own);
         now.answered_ports = answering_ports(found.own);
         for (const container& it : found.own) {
             now.ids.insert(it.id);
@@ -251,7 +254,9 @@ result<> record(const project_settings& settings) {
             return volume_store(settings.directory).link_copies(found.own).and_then([&] {
                 return store(notes_file(settings),
                              project_notes{how.files, how.environment_files,
-                                           original->answered_ports, bind_sources_of(found.own)});
+                                           original->answered_ports,
+                                           original->ids.empty() ? bind_sources_of(found.own)
+                                                                 : original->sources});
             });
         });
     });

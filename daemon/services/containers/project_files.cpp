@@ -17,7 +17,8 @@ NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(project_notes, files, environmen
                                                 answered_ports, earlier_sources, read_files)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(original_project::volume, source, inode)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE_WITH_DEFAULT(original_project, how, ids, was_running,
-                                                answered_ports, restart_policies, anonymous_volumes)
+                                                answered_ports, restart_policies, sources,
+                                                anonymous_volumes)
 
 namespace {
 

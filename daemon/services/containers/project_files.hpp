@@ -48,6 +48,7 @@ struct original_project {
     bool was_running = false;
     std::set<std::string> answered_ports{};
     std::map<std::string, std::string> restart_policies{}; // by id
+    std::map<std::string, std::string> sources{};          // of bind mounts
     std::map<std::string, volume> anonymous_volumes{};     // by key
 };
 

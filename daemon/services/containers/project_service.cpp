@@ -13,7 +13,7 @@
 
 #include "daemon/base/process/printable.hpp"
 #include "daemon/services/containers/kernel_view.hpp"
-#include "daemon/services/containers/project_report.hpp"
+#include "daemon/services/containers/project_survey.hpp"
 #include "daemon/services/facts/node_needs.hpp"
 #include "kernel/base/owned_fd.hpp"
 
@@ -41,20 +41,6 @@ void end_duties(const std::string& resource) {
     ::unlink(duties_file(resource).c_str());
 }
 
-result<> check_sources(const project_notes& notes, std::span<const container> all) {
-    for (const auto& [place, source] : bind_sources_of(all)) {
-        const auto earlier = notes.earlier_sources.find(place);
-        if (std::error_code missing;
-            earlier != notes.earlier_sources.end() && earlier->second != source &&
-            !std::filesystem::equivalent(earlier->second, source, missing)) {
-            return fail(fmt::format("the project's files now mount {} where the container had {}",
-                                    source, earlier->second),
-                        place, "put the variables with which it was started into .env");
-        }
-    }
-    return {};
-}
-
 } // namespace
 
 result<> project_service::remove_replaceable(const std::vector<container>& all) const {
@@ -70,54 +56,62 @@ result<> project_service::remove_replaceable(const std::vector<container>& all) 
 }
 
 // After a power loss the old containers are still there, and the engine may have started them.
-result<> project_service::prepare(const inventory& found, project_notes& notes) const {
+result<creation> project_service::prepare(const inventory& found,
+                                          const project_notes& notes) const {
     if (const auto other = std::ranges::find(found.others, settings_.name, &container::project);
         other != found.others.end()) {
         return fail(
             fmt::format("the project in {} has the name {} too", other->directory, settings_.name),
             other->name, "remove its containers, and give it another name");
     }
-    const invocation how{settings_.name, notes.files, notes.environment_files};
     return engine_.run_for({"stop"}, those(found.own, &container::has_process))
         .and_then([this] { return store_.unmount_all(); })
         .and_then([&] { return store_.take(found.own); })
         .and_then([&] { return remove_replaceable(found.own); })
         .and_then([this] { return store_.create_external_volumes(engine_); })
-        .and_then([&] { return engine_.read_definition(how); })
-        .and_then([&](const definition& wanted) {
-            notes.read_files = wanted.read_files;
-            return engine_.create(how, wanted);
-        })
-        .and_then([&](const inventory& created) {
-            duties expected;
-            examine(created.own, expected);
-            return engine_.turn_restarts_off(created.own)
-                .and_then([&] { return check_sources(notes, created.own); })
-                .and_then([&] { return store_.take(created.own); })
-                .and_then([&] { return store_.mount_all(engine_, created.own); })
-                .and_then([&] { return store(duties_file(settings_.resource), expected); });
+        .and_then([&] { return engine_.try_to_create(invocation_with(notes)); })
+        .and_then([&](const creation& made) {
+            const std::vector<container>& all = made.found.own;
+            return engine_.turn_restarts_off(all)
+                .and_then([&] { return check_sources(notes.earlier_sources, all); })
+                .and_then([&] { return store_.take(all); })
+                .and_then([&] { return store_.mount_all(engine_, all); })
+                .map([&made] { return made; });
         });
+}
+
+// Compose takes seconds for these questions, so they come when the containers serve already.
+result<duties> project_service::note_start(const creation& made, project_notes notes) const {
+    duties expected;
+    return engine_.read_definition(invocation_with(notes))
+        .and_then([&](const definition& wanted) {
+            notes.earlier_sources.clear();
+            notes.read_files = wanted.read_files;
+            return made.of(wanted);
+        })
+        .and_then([&](const inventory& wanted) {
+            for (const container& each : wanted.own) {
+                expected[each.role()] = {each.restart_policy};
+            }
+            return store(duties_file(settings_.resource), expected);
+        })
+        .and_then([&] { return store(notes_file(settings_), notes); })
+        .and_then(
+            [this] { return facts::replace_stored_needs(settings_.directory, "lockstep-compose"); })
+        .map([&expected] { return expected; });
 }
 
 result<> project_service::start() const {
     if (!store_.device()) {
         return fail("this file system is not mounted on this node", settings_.directory);
     }
-    auto notes = load<project_notes>(notes_file(settings_));
+    const auto notes = load<project_notes>(notes_file(settings_));
     return notes.and_then([this](const project_notes&) { return engine_.list(); })
         .and_then([&](const inventory& found) { return prepare(found, *notes); })
-        .and_then([&] {
-            notes->earlier_sources.clear();
-            return store(notes_file(settings_), *notes);
+        .and_then([&](const creation& made) {
+            return engine_.compose(invocation_with(*notes), {"up", "-d", "--no-recreate"})
+                .and_then([&](const std::string&) { return note_start(made, *notes); });
         })
-        .and_then(
-            [this] { return facts::replace_stored_needs(settings_.directory, "lockstep-compose"); })
-        .and_then([&] {
-            return engine_.compose({settings_.name, notes->files, notes->environment_files},
-                                   {"up", "-d", "--no-recreate"});
-        })
-        .and_then(
-            [this](const std::string&) { return load<duties>(duties_file(settings_.resource)); })
         .and_then([this](duties expected) { return await_health(expected); });
 }
 
@@ -205,11 +199,8 @@ result<> project_service::kill() const {
         for (const container& each : found.own) {
             if (!each.has_process() && each.exit_code != 0 && each.exit_code < 128) {
                 // The removal takes its log along.
-                const auto log =
-                    daemon::run_to_end({{"sh", "-c", R"("$@" 2>&1)", "sh", engine_.program(),
-                                         "logs", "--tail=20", each.id},
-                                        {},
-                                        {}});
+                const auto log = daemon::run_to_end(with_errors_as_output(
+                    {{engine_.program(), "logs", "--tail=20", each.id}, {}, {}}));
                 fmt::print("The container {} has ended with {}:\n{}", each.name, each.exit_code,
                            daemon::printable(log.output));
             }
@@ -223,7 +214,7 @@ result<> project_service::kill() const {
                 // Until `add` has succeeded, the originals may be needed again.
                 const bool is_being_added =
                     ::access(original_file(settings_.resource).c_str(), F_OK) == 0;
-                return is_being_added ? result<>{} : store_.hide_originals(found.own);
+                return is_being_added ? result<>{} : store_.hide_originals(found);
             });
     });
 }

@@ -26,7 +26,11 @@ public:
 
 private:
     result<> remove_replaceable(const std::vector<container>& all) const;
-    result<> prepare(const inventory& found, project_notes& notes) const;
+    result<creation> prepare(const inventory& found, const project_notes& notes) const;
+    result<duties> note_start(const creation& made, project_notes notes) const;
+    invocation invocation_with(const project_notes& notes) const {
+        return {settings_.name, notes.files, notes.environment_files};
+    }
     result<health> look(duties& expected) const;
     result<> await_health(duties& expected) const;
 

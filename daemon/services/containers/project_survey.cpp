@@ -103,6 +103,21 @@ bool publishes_udp_at(std::span<const container> all, const std::string& address
 
 } // namespace
 
+result<> check_sources(const std::map<std::string, std::string>& sources,
+                       std::span<const container> all) {
+    for (const auto& [place, source] : bind_sources_of(all)) {
+        const auto earlier = sources.find(place);
+        if (std::error_code missing;
+            earlier != sources.end() && earlier->second != source &&
+            !std::filesystem::equivalent(earlier->second, source, missing)) {
+            return fail(fmt::format("the project's files now mount {} where the container had {}",
+                                    source, earlier->second),
+                        place, "put the variables with which it was started into .env");
+        }
+    }
+    return {};
+}
+
 result<facts::data_report> survey_project(const engine& in, const project_settings& settings,
                                           std::vector<container> all,
                                           const std::set<std::string>& addresses) {

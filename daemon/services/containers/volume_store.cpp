@@ -216,9 +216,14 @@ result<> volume_store::mount_all(const engine& in, std::span<const container> al
     return {};
 }
 
-result<> volume_store::hide_originals(std::span<const container> all) const {
+result<> volume_store::hide_originals(const inventory& found) const {
     const std::set<std::string> stored = keys();
-    for (const auto& [key, volume] : volumes_of(all)) {
+    for (const auto& [key, volume] : volumes_of(found.own)) {
+        if (std::ranges::any_of(found.others, [&name = volume.its->volume](const container& each) {
+                return std::ranges::count(each.mounts, name, &mount::volume) != 0;
+            })) {
+            continue;
+        }
         const fs::path source = volume.its->source;
         const fs::path aside =
             source.parent_path() / ("." + source.filename().string() + ".drbdlinks-stale");

@@ -37,8 +37,8 @@ public:
     result<> mount_all(const engine& in, std::span<const container> all) const;
     result<> unmount_all() const;
     // A backup of the engine's directories must not take this node's old data for the present ones.
-    // They are renamed as those of drbdlinks are.
-    result<> hide_originals(std::span<const container> all) const;
+    // They are renamed as those of drbdlinks are, unless another container uses them.
+    result<> hide_originals(const inventory& found) const;
 
 private:
     std::string draft_of(const std::string& key) const;

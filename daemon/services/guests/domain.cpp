@@ -141,6 +141,11 @@ void read_other_devices(const xmlNode* root, domain& into) {
             need("file", text_in(each));
         }
     }
+    need("file", xml::attribute(root, "type") == "kvm" ? "/dev/kvm" : "");
+    if (has(root, "uuid") && has(root, "name")) {
+        need("guest",
+             text_in(below(root, {"uuid"}).front()) + " " + text_in(below(root, {"name"}).front()));
+    }
     for (const xmlNode* each : below(root, {"os", "nvram"})) {
         into.written.push_back(has(each, "source") ? value_at(each, "source", "file")
                                                    : text_in(each));

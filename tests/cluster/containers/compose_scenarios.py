@@ -209,6 +209,7 @@ def a_project_that_is_down_may_have_the_name_of_another(site):
     if site.primary_of("wiki") is not site.primary_of("shop"):
         evict(site, "wiki")
     same(site.until_records(address, 7001), {1})
+    site.until_safe("wiki")
     before = starts_of(site, site.primary_of("shop"))
     restart(site, "wiki")
     same(len(set(before) & set(starts_of(site, site.primary_of("shop")))), 2)

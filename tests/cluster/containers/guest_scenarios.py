@@ -34,8 +34,9 @@ def a_failed_add_brings_the_guest_back(site):
     before = disks_of(alpha)
     ended(site.try_add(alpha, *ADD, "--address", f"{NETWORK}.103/24"), 1, "this recipe has no address")
     site.beta.run("ip", "link", "del", "guests")
-    ended(site.try_add(alpha, *ADD), 1, "on beta: there is no bridge guests")
-    site.beta.run("ip", "link", "add", "guests", "up", "type", "bridge")
+    site.beta.run("virsh", "define", "/dev/stdin", stdin=GUEST.format(name="vm", format="raw", image="/other", more=""), seconds=120)
+    ended(site.try_add(alpha, *ADD), 1, "on beta: there is no bridge guests", "another guest with the name vm")
+    site.beta.shell("ip link add guests up type bridge && virsh undefine vm")
     alpha.shell("""mkdir -p /etc/lockstep/recipes; sed '$i command last { start "sleep 2; false"; stop true; monitor false; }' \
                 /usr/share/lockstep/recipes/libvirt.conf >/etc/lockstep/recipes/failing.conf""")
     ended(site.try_add(alpha, "vm", "failing", *ADD[2:]), 1, "command last")
