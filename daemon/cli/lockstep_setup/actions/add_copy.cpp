@@ -382,6 +382,13 @@ private:
         });
     }
 
+    // The agent tickle keeps more files beside the named one.
+    bool is_scratch(const std::string& path) const {
+        return std::ranges::any_of(move_.scratch_files, [&path](const std::string& each) {
+            return path == each || path == each + ".new" || path == each + ".recent";
+        });
+    }
+
     bool has_new_file(const copied_tree& in, std::int64_t since_ns) const {
         std::error_code failed;
         for (fs::recursive_directory_iterator each(in.from, failed), end; !failed && each != end;
@@ -389,8 +396,7 @@ private:
             const std::string path = each->path();
             if (in.excluded.contains(path.substr(in.from.size()))) {
                 each.disable_recursion_pending();
-            } else if (!fs::is_directory(each->symlink_status()) &&
-                       std::ranges::count(move_.scratch_files, path) == 0 &&
+            } else if (!fs::is_directory(each->symlink_status()) && !is_scratch(path) &&
                        transfer::measure_tree(path).last_change_ns > since_ns) {
                 return true;
             }
