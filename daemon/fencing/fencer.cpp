@@ -343,6 +343,10 @@ static bool works(const method& way, const std::vector<device_facts>& devices) {
     });
 }
 
+const plan& fencer::settings() const {
+    return parts_->settings;
+}
+
 fencing_facts fencer::facts() const {
     const parts& given = *parts_;
     fencing_facts all{given.settings.source,

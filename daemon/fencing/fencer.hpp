@@ -60,6 +60,7 @@ public:
     void check_devices_now();
     void look_for_pacemaker_devices();
     fencing_facts facts() const;
+    const plan& settings() const;
 
 private:
     struct parts;

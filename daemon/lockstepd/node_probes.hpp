@@ -98,7 +98,10 @@ private:
                                       pacemaker_};
     std::map<node_id, other_node> others_;
     probes::directory_probe directory_;
-    probes::address_leases address_leases_;
+    probes::source_probe sources_{
+        env_.loop, resources_, pacemaker_, watches_,
+        [this]() -> const fencing::plan& { return use_.fencing.fencer().settings(); }};
+    probes::address_leases address_leases_{sources_};
     probes::link_probe links_{env_.loop};
     probes::crash_loop crash_loop_;
     probes::watchdog watchdog_;

@@ -1,5 +1,8 @@
 #include "daemon/lockstepd/health/address_leases.hpp"
 
+#include <algorithm>
+#include <iterator>
+
 #include <fmt/format.h>
 
 #include "daemon/services/steps/address_guard.hpp"
@@ -35,6 +38,7 @@ const result<>& address_leases::means() const {
 
 void address_leases::add_to(supervision::node_health& own,
                             const daemon::local_resources& resources) const {
+    std::ranges::copy(sources_.faults(), std::back_inserter(own.faults));
     for (const auto& [name, resource] : resources.all()) {
         const result<milliseconds> lease = longest_lease(resource->terms(), means());
         if (!lease) {

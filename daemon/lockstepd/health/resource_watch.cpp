@@ -213,8 +213,7 @@ void resource_watch::note_distant_copies(const daemon::resource_terms& terms) {
     }
 }
 
-// From "ipv4:10.0.0.1:7789" or "ipv6:[fd00::1]:7789".
-static std::string host_of(const std::string& address) {
+std::string host_of(const std::string& address) {
     const std::size_t begin = address.find(':') + 1;
     std::string host = address.substr(begin, address.rfind(':') - begin);
     std::erase_if(host, [](char each) { return each == '[' || each == ']'; });

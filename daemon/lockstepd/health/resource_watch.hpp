@@ -18,6 +18,9 @@
 
 namespace lockstep::probes {
 
+// From "ipv4:10.0.0.1:7789" or "ipv6:[fd00::1]:7789".
+std::string host_of(const std::string& address);
+
 class resource_watch {
 public:
     resource_watch(qb_loop_t* loop, daemon::descriptor_set& sockets, const std::string& resource,

@@ -1,7 +1,11 @@
 #include "daemon/services/steps/address_source.hpp"
 
 #include <linux/if_addrlabel.h>
+#include <linux/inet_diag.h>
+#include <linux/sock_diag.h>
 #include <net/if.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/socket.h>
 
 #include <algorithm>
@@ -199,6 +203,15 @@ result<bool> follow_routes(address_set routed, const address_set& services,
     return remains;
 }
 
+ip_address source_of(const inet_diag_msg& socket) {
+    in6_addr six = {};
+    std::memcpy(&six, socket.id.idiag_src, sizeof six);
+    const bool is_mapped = socket.idiag_family == AF_INET6 && IN6_IS_ADDR_V4MAPPED(&six);
+    ip_address made{socket.idiag_family == AF_INET6 && !is_mapped};
+    std::memcpy(made.bytes.data(), six.s6_addr + (is_mapped ? 12 : 0), made.bits() / 8);
+    return made;
+}
+
 } // namespace
 
 std::optional<ip_address> address_added_by(const service_step& step) {
@@ -218,6 +231,30 @@ std::optional<ip_address> address_added_by(const service_step& step) {
 
 result<std::optional<ip_address>> source_towards(const ip_address& destination) {
     return route_to(destination).map([](const route& found) { return found.source; });
+}
+
+result<address_set> sources_of_connections_to(std::uint16_t port) {
+    address_set all;
+    const auto take = [&all, port](const_byte_span answer) {
+        inet_diag_msg socket = {};
+        std::memcpy(&socket, answer.data(), std::min(sizeof socket, answer.size()));
+        if (socket.idiag_uid == 0 && socket.id.idiag_dport == htons(port)) {
+            all.insert(source_of(socket));
+        }
+    };
+    for (const int family : {AF_INET, AF_INET6}) {
+        inet_diag_req_v2 question = {};
+        question.sdiag_family = static_cast<std::uint8_t>(family);
+        question.sdiag_protocol = IPPROTO_TCP;
+        question.idiag_states = 1U << TCP_ESTABLISHED;
+        question.id.idiag_dport = htons(port);
+        const int code = netlink_request(SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, question)
+                             .send(take, NETLINK_SOCK_DIAG);
+        if (code != 0) {
+            return fail_errno(code, "cannot list the TCP connections");
+        }
+    }
+    return all;
 }
 
 result<> source_rules::follow(const address_set& services, const address_set& destinations) {

@@ -29,6 +29,9 @@ std::optional<settings::ip_address> address_added_by(const service_step& step);
 // What the kernel would choose for a new connection. None: it has no route there.
 result<std::optional<settings::ip_address>> source_towards(const settings::ip_address& destination);
 
+// The local addresses of root's established TCP connections to that port.
+result<address_set> sources_of_connections_to(std::uint16_t port);
+
 class source_rules {
 public:
     // Also removes the labels and routes that are no longer needed, including an earlier process's.

@@ -45,7 +45,7 @@ netlink_request& netlink_request::rest_is_nested(std::uint16_t attribute) {
     return bytes(attribute, {});
 }
 
-int netlink_request::send(const std::function<void(const_byte_span)>& take) {
+int netlink_request::send(const std::function<void(const_byte_span)>& take, int family) {
     const nlmsghdr own{static_cast<std::uint32_t>(bytes_.size()), type_,
                        static_cast<std::uint16_t>(flags_ | NLM_F_REQUEST | NLM_F_ACK), 0, 0};
     std::memcpy(bytes_.data(), &own, sizeof own);
@@ -53,7 +53,7 @@ int netlink_request::send(const std::function<void(const_byte_span)>& take) {
         const auto length = static_cast<std::uint16_t>(bytes_.size() - *nested_at_);
         std::memcpy(&bytes_.at(*nested_at_), &length, sizeof length);
     }
-    const owned_fd kernel(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, NETLINK_ROUTE));
+    const owned_fd kernel(::socket(AF_NETLINK, SOCK_RAW | SOCK_CLOEXEC, family));
     if (!kernel.valid() || ::send(kernel.get(), bytes_.data(), bytes_.size(), 0) < 0) {
         return errno;
     }

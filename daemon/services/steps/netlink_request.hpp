@@ -1,4 +1,4 @@
-// One request to the kernel by rtnetlink(7).
+// One request to the kernel by netlink(7).
 #pragma once
 
 #include <linux/rtnetlink.h>
@@ -27,7 +27,8 @@ public:
     netlink_request& rest_is_nested(std::uint16_t attribute);
 
     // Returns 0 or an errno value. `take` gets the payload of each answer.
-    int send(const std::function<void(const_byte_span)>& take = nullptr);
+    int send(const std::function<void(const_byte_span)>& take = nullptr,
+             int family = NETLINK_ROUTE);
 
 private:
     void append(const_byte_span value);
