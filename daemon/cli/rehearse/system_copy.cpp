@@ -13,6 +13,7 @@
 #include <fmt/format.h>
 
 #include "daemon/base/process/child_process.hpp"
+#include "daemon/services/facts/storage_map.hpp"
 #include "daemon/services/mounts/mount_table.hpp"
 #include "kernel/base/file_replacement.hpp"
 #include "kernel/base/owned_fd.hpp"
@@ -49,14 +50,14 @@ bool is_below(const std::string& path, const std::string& directory) {
 }
 
 // An overlay would keep a replicated file system busy, and a network file system sends packets.
-bool is_part_of_system(const mounts::mount_entry& each) {
+bool is_part_of_system(const mounts::mount_entry& each, facts::storage_map& storages) {
     constexpr std::array local_types = {"ext2", "ext3", "ext4",  "xfs",     "btrfs",
                                         "zfs",  "f2fs", "erofs", "squashfs"};
     constexpr std::array left_out = {"/boot", "/dev", "/proc", "/run", "/sys", "/tmp", "/var/log"};
     std::error_code ignored;
     return each.target == "/" ||
            (std::ranges::count(local_types, each.type) != 0 &&
-            !each.source.starts_with("/dev/drbd") &&
+            storages.of_mount(each).is != facts::storage::replicated &&
             std::ranges::none_of(left_out,
                                  [&](const char* it) { return is_below(each.target, it); }) &&
             fs::is_directory(each.target, ignored));
@@ -64,11 +65,10 @@ bool is_part_of_system(const mounts::mount_entry& each) {
 
 // Each comes before those that are mounted within it.
 result<std::vector<std::string>> directories_of_system() {
-    const owned_fd proc(::open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-    return mounts::read_mount_table(proc.get()).map([](const mounts::mount_table& table) {
+    return facts::storage_map::read().map([](facts::storage_map storages) {
         std::map<std::string, bool> topmost;
-        for (const mounts::mount_entry& each : table) {
-            topmost[each.target] = is_part_of_system(each);
+        for (const mounts::mount_entry& each : storages.mounts()) {
+            topmost[each.target] = is_part_of_system(each, storages);
         }
         std::vector<std::string> all;
         std::vector<std::string> others;

@@ -119,6 +119,17 @@ def one_that_cannot_run_is_no_failure(site):
     site.beta.run("mv", "/root/systemd-nspawn", "/usr/bin")
 
 
+def it_leaves_out_what_is_stacked_on_another_resource(site):
+    """A loop device stands for LVM and LUKS."""
+    if not site.beta.run("drbdadm", "role", "r0").startswith("Primary"):
+        site.beta.run("lockstep", "evict", "r0", "--to", "beta", seconds=120)
+    site.beta.shell("mkfs.ext4 -qF /dev/drbd0 && mount --mkdir -o loop /dev/drbd0 /opt/stacked && touch /opt/stacked/file")
+    try:
+        ended(rehearse(site.gamma, "--check", "test -e /opt/disk/file -a ! -e /opt/stacked/file"), 0, "has passed")
+    finally:
+        site.beta.shell("umount /opt/stacked")
+
+
 def a_password_in_its_output_goes_nowhere(site):
     site.beta.write("/etc/complaint", "error: cannot connect to postgres://app:hunter2@db/shop\n")
     ended(rehearse(site.gamma, "--check", "cat /etc/complaint; cat /etc/complaint >&2; false"), 1, "postgres://***@db/shop")
@@ -181,7 +192,7 @@ def run():
     with new_site("harmless", sys.argv[1]) as site:
         failed = run_scenarios([
             the_service_is_added, it_changes_nothing_and_no_packet_leaves, it_has_limits_and_runs_alone, a_kill_at_each_step_leaves_nothing,
-            one_that_cannot_run_is_no_failure, a_password_in_its_output_goes_nowhere,
+            one_that_cannot_run_is_no_failure, it_leaves_out_what_is_stacked_on_another_resource, a_password_in_its_output_goes_nowhere,
             a_scheduled_failure_is_notified_and_outlasts_the_daemon,
             related_resources_start_together_and_as_far_as_is_safe, a_failover_ends_it_and_the_running_service_ends_a_failure],
             site, is_story=True)
