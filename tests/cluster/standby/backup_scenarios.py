@@ -101,12 +101,24 @@ def a_frozen_file_system_is_not_safe(site):
     site.until_safe("db")
 
 
+def a_move_ends_a_freeze_and_fails_its_snapshot(site):
+    """The service is down, so that the stop of the mount meets the freeze."""
+    site.alpha.run("sed", "-i", r"/ocf lockstep:service/,/^        }/d; /ocf lockstep:tickle/,/^        }/d; /data-paths/d; /^ *address /d", "/etc/lockstep.conf")
+    site.alpha.run("lockstep", "apply", "--yes", seconds=120)
+    site.until_safe("db")
+    has(site.alpha.shell(FREEZE.replace("freeze db", "freeze db 2>&1") + "exec 3<&${COPROC[0]}; lockstep evict db; exec {COPROC[1]}>&-; cat <&3", seconds=120),
+        "have thawed before the snapshot was taken")
+    site.until_safe("db")
+    has(site.alpha.run("journalctl", "-t", "lockstepd"), "is in use by lockstep-setup")
+    site.beta.run("touch", "/srv/db/moved", seconds=30)
+
+
 def run():
     with server_cluster("backup", sys.argv[1]) as site:
         failed = run_scenarios([a_backup_under_load_has_every_row_that_was_committed_before, a_failed_snapshot_adds_no_backup,
                                 an_existing_backup_finds_the_real_files_and_never_the_stale_ones, a_standby_freezes_the_primary,
                                 the_primary_thaws_without_its_caller, the_monitor_thaws_when_all_processes_of_a_freeze_are_killed,
-                                a_frozen_file_system_is_not_safe], site, is_story=True)
+                                a_frozen_file_system_is_not_safe, a_move_ends_a_freeze_and_fails_its_snapshot], site, is_story=True)
         if failed:
             site.tell_all()
         return 1 if failed else 0
