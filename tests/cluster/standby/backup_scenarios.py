@@ -77,8 +77,9 @@ def an_existing_backup_finds_the_real_files_and_never_the_stale_ones(site):
 
 
 def a_failed_snapshot_adds_no_backup(site):
+    """The directories are in the cache, so restic fails only to read the files."""
     before = site.beta.shell(f"{RESTIC} list snapshots")
-    ended(site.beta.try_run("lockstep", "snapshot", "db", "--room", "1", "--", "sh", "-c",
+    ended(site.beta.try_run("lockstep", "snapshot", "db", "--room", "4", "--", "sh", "-c", "find . -ls >/dev/null; "
                             f"while [ -z \"$(journalctl -t lockstep-db -g 'Snapshot .* has failed' -q)\" ]; do sleep 0.2; done; exec {RESTIC} backup --force .",
                             seconds=240), 125, "its room is used up")
     same(site.beta.shell(f"{RESTIC} unlock -q; {RESTIC} list snapshots"), before)

@@ -164,7 +164,7 @@ def a_resync_does_not_change_a_snapshot(r0):
     r0.beta.run(*SNAPSHOT, "--raw", "--keep", "/mnt")
     r0.beta.run("drbdadm", "disconnect", "r0")
     ended(r0.beta.try_run(*SNAPSHOT, "--raw", "--", "true"), 125, "its data may be old", "--allow-stale")
-    ended(r0.beta.try_run(*SNAPSHOT, "--raw", "--allow-stale", "--", "true"), 0, "its data may be old")
+    ended(r0.beta.try_run(*SNAPSHOT, "--raw", "--allow-stale", "--", "true"), *((0, "its data may be old") if r0.count == 2 else (125, "Outdated")))
     r0.alpha.shell("dd if=/dev/urandom of=/dev/drbd1 bs=1M count=16 oflag=direct status=none")
     r0.beta.run("drbdadm", "connect", "r0")
     r0.in_sync()
