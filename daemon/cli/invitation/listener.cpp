@@ -1,6 +1,7 @@
 #include "daemon/cli/invitation/listener.hpp"
 
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <openssl/rand.h>
 #include <poll.h>
 
@@ -23,12 +24,22 @@ static result<owned_fd> listen_at(const std::string& address, std::uint16_t port
     const std::unique_ptr<addrinfo, void (*)(addrinfo*)> owned(found, ::freeaddrinfo);
     owned_fd socket(::socket(found->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
     const int yes = 1;
+    const int silent_for_s = 10; // a connection that sends nothing holds up no other
+    ::setsockopt(socket.get(), IPPROTO_TCP, TCP_DEFER_ACCEPT, &silent_for_s, sizeof silent_for_s);
     if (::setsockopt(socket.get(), SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
         ::bind(socket.get(), found->ai_addr, found->ai_addrlen) != 0 ||
         ::listen(socket.get(), 16) != 0) {
         return fail_errno(errno, "cannot wait for other nodes there", address);
     }
     return socket;
+}
+
+// The daemons of other nodes connect to this port to see whether the node is on, and send nothing.
+static bool has_sent_something(const owned_fd& socket) {
+    pollfd readable{socket.get(), POLLIN, 0};
+    ::poll(&readable, 1, 1000);
+    char first = 0;
+    return ::recv(socket.get(), &first, 1, MSG_PEEK) > 0;
 }
 
 result<listener> listener::open(const std::string& address) {
@@ -68,7 +79,7 @@ result<std::optional<guest>> listener::accept(std::chrono::milliseconds limit) {
     pollfd readable{socket_.get(), POLLIN, 0};
     ::poll(&readable, 1, static_cast<int>(limit.count()));
     owned_fd socket(::accept4(socket_.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
-    if (!socket.valid()) {
+    if (!socket.valid() || !has_sent_something(socket)) {
         return std::nullopt;
     }
     // A client may offer several identities. The handshake uses the first that has a key.

@@ -226,7 +226,7 @@ def the_node_that_made_the_ca_is_replaced(site):
     until(lambda: len(site.status(site.beta)["members"]) == 3, "alpha is missed")
     invite = Lines(site.beta.command("lockstep", "invite", "alpha"))
     line = invitation_for(site.alpha, invite)
-    refused(site.alpha, *line, saying="add --overwrite")
+    refused(site.alpha, *line, saying="lockstep invite alpha --overwrite")
     site.alpha.shell("wipefs --all /dev/first /dev/data")
     site.alpha.run("systemctl", "mask", "lockstepd")
     ended(site.alpha.try_run(*line, seconds=180), 1, "masked")

@@ -1,4 +1,6 @@
 // Invitations over real TLS on the loopback address.
+#include <arpa/inet.h>
+
 #include <future>
 
 #include "daemon/cli/invitation/listener.hpp"
@@ -45,6 +47,23 @@ void a_wrong_or_an_expired_one_gets_nothing(void**) {
     assert_true(door.has_valid_invitation());
 }
 
+// So do the daemons of other nodes, to see whether this one is on.
+void a_connection_that_sends_nothing_is_not_reported(void**) {
+    listener door = listener::open("127.0.0.1").value();
+    const token it = door.invite("beta", 1h).value();
+    const sockaddr_in address{AF_INET, htons(it.port), {htonl(INADDR_LOOPBACK)}, {}};
+    for (const bool is_closed : {true, false}) {
+        owned_fd probe(::socket(AF_INET, SOCK_STREAM, 0));
+        assert_int_equal(
+            ::connect(probe.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address), 0);
+        if (is_closed) {
+            probe.reset();
+        }
+        const auto guest = door.accept(200ms);
+        assert_true(guest.has_value() && !guest->has_value());
+    }
+}
+
 void nothing_listens_afterwards(void**) {
     const token it = listener::open("127.0.0.1").value().invite("beta", 1h).value();
     assert_true(channel::connect(it).error().what.starts_with("nothing waits for this"));
@@ -66,6 +85,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(an_invitation_works_once_for_its_node),
         cmocka_unit_test(a_wrong_or_an_expired_one_gets_nothing),
+        cmocka_unit_test(a_connection_that_sends_nothing_is_not_reported),
         cmocka_unit_test(nothing_listens_afterwards),
         cmocka_unit_test(a_damaged_token_or_header_is_refused),
     };

@@ -9,6 +9,7 @@
 #include "daemon/cli/invitation/listener.hpp"
 #include "daemon/cli/lockstep_setup/actions/node_actions.hpp"
 #include "daemon/cli/lockstep_setup/transaction/action_table.hpp"
+#include "kernel/base/owned_fd.hpp"
 
 namespace lockstep::daemon {
 
@@ -22,17 +23,23 @@ struct join_offer {
     // Of `lockstep setup`, by option. Empty: the node joins a cluster that runs.
     std::map<std::string, std::string> answers{};
     bool has_spare_slots = false;
+    std::uint64_t cluster = 0; // see recorded_cluster(); 0 also from release 0.4.0
 
-    LOCKSTEP_FIELDS(join_offer, node, addresses, answers, has_spare_slots)
+    LOCKSTEP_FIELDS(join_offer, node, addresses, answers, has_spare_slots, cluster)
 };
+
+// The random number of the cluster whose record this node has stored; 0 if it has none.
+result<std::uint64_t> recorded_cluster();
 
 // Prints the line for that node. Programs find the invitation in a file, until it is withdrawn.
 result<> announce_invitation(invitation::listener& door, const std::string& node,
                              std::chrono::seconds valid_for);
 void withdraw_invitation(const std::string& node);
+// Fails if another command waits for that node. The result keeps others from waiting for it.
+result<owned_fd> reserve_invitation(const std::string& node);
 
 // Each of these ends with the guest's consent, or with its reason.
-result<> make_offer(invitation::guest& to, const join_offer& offer);
+result<> make_offer(invitation::guest& to, join_offer offer);
 result<> show_plan(invitation::guest& to, const std::string& text);
 result<> grant_files(invitation::guest& to, const std::vector<node_file>& files);
 

@@ -1,5 +1,7 @@
 #include "daemon/cli/lockstep_setup/joining/invite_command.hpp"
 
+#include <strings.h>
+
 #include <algorithm>
 #include <filesystem>
 
@@ -90,6 +92,16 @@ private:
             survey_.configured.corosync->find_node(survey_.places.node) == nullptr) {
             return fail("it cannot be read, or does not name this node", corosync_file_,
                         "see lockstep doctor");
+        }
+        for (const doctor::corosync_node& each : survey_.configured.corosync->nodes) {
+            if (each.name != node_ && ::strcasecmp(each.name.c_str(), node_.c_str()) == 0) {
+                return fail(
+                    fmt::format("the cluster has a node {}, which differs only in case", each.name),
+                    node_,
+                    fmt::format("to replace that node, run lockstep invite {}; a new node needs "
+                                "another name",
+                                each.name));
+            }
         }
         listed_ = survey_.configured.corosync->find_node(node_);
         return read_file_unchanged(corosync_file_).map([this](std::string text) {
@@ -189,7 +201,9 @@ private:
     result<change_plan> await_guest() {
         const std::string own = setup::address_of_host(
             survey_.configured.corosync->find_node(survey_.places.node)->address);
-        auto door = invitation::listener::open(own);
+        const auto reserved = reserve_invitation(node_);
+        auto door =
+            reserved.and_then([&own](const auto&) { return invitation::listener::open(own); });
         const result<> announced = door.and_then([this](invitation::listener& it) {
             return announce_invitation(it, node_, std::chrono::seconds(how_.valid_for_s));
         });
@@ -325,6 +339,19 @@ private:
         return {};
     }
 
+    // The guest sees the refusal too, and its join has no option --overwrite.
+    result<disk_states> read_guest_disks(const disks_by_node& own) const {
+        return read_new_disks(link_, own, how_.overwrites).map_error([&](error why) {
+            if (!is_member_ && read_new_disks(link_, own, true)) {
+                why.remedy = fmt::format(
+                    "if nobody needs that, end the invitation on {0} by Ctrl-C, and run lockstep "
+                    "invite {1} --overwrite there",
+                    survey_.places.node, node_);
+            }
+            return why;
+        });
+    }
+
     result<> plan_disks(const config::resource& resource) {
         const std::string source = source_of(resource);
         const disks_by_node all = disks_of(resource);
@@ -332,8 +359,7 @@ private:
         const auto model = link_.ask_one(read_disks{all}, source);
         const auto engine = model.and_then(
             [&](const auto&) { return link_.ask_one(read_engine{resource.name}, source); });
-        const auto states = engine.and_then(
-            [&](const auto&) { return read_new_disks(link_, own, how_.overwrites); });
+        const auto states = engine.and_then([&](const auto&) { return read_guest_disks(own); });
         const auto service = states.and_then([&](const auto&) {
             return plan_service_copy(link_, resource.name, source, {node_}, made_.notes);
         });

@@ -20,7 +20,6 @@
 #include "daemon/cli/setup/commissioning.hpp"
 #include "daemon/cli/setup/interview.hpp"
 #include "daemon/cli/setup/present_status.hpp"
-#include "daemon/cluster/store/state_directory.hpp"
 #include "daemon/config/ip_address.hpp"
 #include "kernel/base/text_file.hpp"
 
@@ -129,11 +128,42 @@ private:
         return made;
     }
 
+    // A member may take part in a further setup of its own cluster. An invitation to join deletes
+    // its state, which is right only after an attempt that this cluster has put back.
+    result<> check_membership(bool was_joining) const {
+        return recorded_cluster().and_then([&](std::uint64_t own) -> result<> {
+            const std::uint64_t offered = state_.offer.cluster;
+            if (own == 0 || (is_for_setup() ? own == offered
+                                            : was_joining && (own == offered || offered == 0))) {
+                return {};
+            }
+            constexpr const char* giving_up = "stop lockstepd, corosync and drbd, and remove";
+            const std::string directory = setup_files().state_directory;
+            if (!is_for_setup()) {
+                return fail("this node has the state of a cluster", directory,
+                            fmt::format("if it is to give that up: {} this directory", giving_up));
+            }
+            const auto first = state_.offer.answers.find("--first");
+            return fail(
+                "this node is a member of a cluster, and the invitation is that of another one",
+                host_,
+                fmt::format(
+                    "to take a reinstalled node into this cluster, end the setup there, and "
+                    "run lockstep invite {} here. If this node is to give its cluster up: "
+                    "{} {}",
+                    first != state_.offer.answers.end() ? first->second : "NODE", giving_up,
+                    directory));
+        });
+    }
+
     result<> check_offer(bool was_joining) {
         if (state_.offer.node != host_) {
             return fail(fmt::format("this invitation is for {}, and this node is {}",
                                     state_.offer.node, host_),
                         {}, "paste it on that node; a node's name is what uname -n prints");
+        }
+        if (auto is_free = check_membership(was_joining); !is_free) {
+            return is_free;
         }
         if (is_for_setup()) {
             return setup_plan_text(options_of_setup(), host_).map([this](const std::string& text) {
@@ -142,12 +172,6 @@ private:
         }
         if (!drbdadm::can_be_run("corosync")) {
             return fail("corosync is not installed", host_, install_command("corosync"));
-        }
-        if (state_directory::look_into(setup_files().state_directory).value_or(std::nullopt) &&
-            !was_joining) {
-            return fail("this node has the state of a cluster", setup_files().state_directory,
-                        "if it is to give that up: stop lockstepd, corosync and drbd, and remove "
-                        "this directory");
         }
         return read_node{}.run({}).and_then([this](const read_node::answer& own) -> result<> {
             for (const std::string& each : state_.offer.addresses) {
