@@ -161,6 +161,11 @@ void arbiter::claim_fencing(bool is_claimed) {
     take_up();
 }
 
+void arbiter::network_changed(bool has_link, instant join_time) {
+    book_.network_changed(has_link, join_time);
+    take_up();
+}
+
 void arbiter::retry() {
     book_.retry();
     take_up();
@@ -248,8 +253,7 @@ void arbiter::tell_fenced(node_id node, bool done) {
 // --- time ---
 
 void arbiter::set_timers() {
-    wakes_ =
-        std::min(deadlines_.empty() ? never : *deadlines_.begin(), book_.device().waits_until());
+    wakes_ = std::min(deadlines_.empty() ? never : *deadlines_.begin(), book_.wakes_at());
     ports_.set_timer(wakes_);
 }
 
@@ -299,6 +303,9 @@ void arbiter::part(const std::string& resource, bool wanted) {
 // --- one resource's events ---
 
 void arbiter::engine(const std::string& resource, const engine_facts& now) {
+    if (now.running && now.primary) {
+        book_.trust_stored_right();
+    }
     if (role_arbiter* const found = find(resource)) {
         found->engine(now);
     }

@@ -56,6 +56,7 @@ public:
     void device_connected(std::uint64_t connection);
     void corosync_counted(bool is_quorate, bool is_alone);
     void claim_fencing(bool is_claimed);
+    void network_changed(bool has_link, instant join_time);
     void timer();
     void fenced(node_id node, bool done);
     // Of a resource that is not served: nothing.

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "daemon/arbiter/restored_state.hpp"
 #include "kernel/base/crc32c.hpp"
 
 namespace lockstep::arbiter {
@@ -184,6 +185,28 @@ void state_fields(Codec& with, State& value) {
     with.flag(value.votes);
     cluster_fields(with, value.cluster);
     resources(with, value.resources);
+}
+
+void positions(writer& to, const ledger_state& value) {
+    const version own = value.position.value_or(version{});
+    to.flag(value.position.has_value());
+    version_fields(to, own);
+    to.list(value.seen, [&](const auto& each) {
+        to.number(each.first);
+        version_fields(to, each.second);
+    });
+}
+void positions(reader& from, ledger_state& value) {
+    bool is_stored = false;
+    version own;
+    from.flag(is_stored);
+    version_fields(from, own);
+    value.position = is_stored ? std::optional(own) : std::nullopt;
+    from.list([&] {
+        node_id node = 0;
+        from.number(node);
+        version_fields(from, value.seen[node]);
+    });
 }
 
 void nonces(writer& to, const node_map<std::uint64_t>& value) {
@@ -441,6 +464,9 @@ void message_fields(Codec& with, Value& value, [[maybe_unused]] std::uint8_t for
         if (format >= codec_format_of_two_nodes) {
             with.flag(value.claims_fencing);
         }
+        if (format >= codec_format_of_positions) {
+            positions(with, value.state);
+        }
     } else if constexpr (std::is_same_v<kind, promised> || std::is_same_v<kind, votes_again>) {
         with.number(value.view);
     } else if constexpr (std::is_same_v<kind, acknowledged>) {
@@ -543,7 +569,8 @@ result<message> decode_message(const_byte_span bytes) {
 
 std::vector<std::byte> encode(const ledger_state& state, std::uint8_t format) {
     writer to;
-    state_fields(to, state);
+    const ledger_state stored = with_positions_as_records(state);
+    state_fields(to, stored);
     return framed('S', format, std::move(to));
 }
 
@@ -558,7 +585,7 @@ result<ledger_state> decode_state(const_byte_span bytes) {
     if (!from.done()) {
         return fail("state of the arbiter: wrong length or invalid field");
     }
-    return out;
+    return with_positions_from_records(std::move(out));
 }
 
 } // namespace lockstep::arbiter

@@ -16,7 +16,7 @@ namespace lockstep::arbiter {
 // The newest that this version writes, and the oldest that it reads. A test builds daemons of a
 // later version, to have both in one cluster.
 #ifndef LOCKSTEP_CODEC_FORMAT
-#define LOCKSTEP_CODEC_FORMAT 5
+#define LOCKSTEP_CODEC_FORMAT 6
 #endif
 constexpr std::uint8_t codec_format = LOCKSTEP_CODEC_FORMAT;
 constexpr std::uint8_t codec_format_oldest = 1;
@@ -34,9 +34,11 @@ constexpr std::uint8_t codec_format_of_reasons = 5;
 // It also adds hello::claims_fencing and the sole voter, and its daemons derive their times from
 // corosync's token.
 constexpr std::uint8_t codec_format_of_two_nodes = 5;
+// It adds the positions to hello, and its daemons do not count a restored node.
+constexpr std::uint8_t codec_format_of_positions = 6;
 // A new format of messages that leaves the stored state as it is must raise the bound here.
 constexpr std::uint8_t state_format(std::uint8_t of_group = codec_format) {
-    return of_group <= codec_format_of_reasons ? 1 : of_group;
+    return of_group <= codec_format_of_positions ? 1 : of_group;
 }
 // Names of resources, as drbd.conf allows them, and lists: more is not believed.
 constexpr std::size_t name_bytes_max = 127;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "daemon/arbiter/codec.hpp"
+#include "daemon/arbiter/restored_state.hpp"
 
 namespace lockstep::arbiter {
 
@@ -18,6 +19,7 @@ ledger::ledger(node_id self, const std::optional<ledger_state>& kept, std::uint6
 
 void ledger::configured(const node_set& members) {
     exchange_.configured(members);
+    right_wait_.group_changed(true, ports_.now());
     for (const node_id each : members) {
         who_.excused.erase(each);
     }
@@ -27,6 +29,7 @@ void ledger::configured(const node_set& members) {
 
 void ledger::alone() {
     exchange_.alone();
+    right_wait_.group_changed(false, ports_.now());
     leave_view(phase::alone);
 }
 
@@ -45,6 +48,8 @@ void ledger::leave_view(phase next) {
     who_.voters.clear();
     who_.steady.clear();
     who_.sole.reset();
+    restored_.clear();
+    counted_.clear();
     promised_.clear();
     told_promise_ = false;
     told_vote_ = false;
@@ -89,7 +94,30 @@ void ledger::weigh() {
     count_device();
     next_view_ = exchange_.newest_view() + 1;
     phase_ = phase::minority;
+    note_restored_members();
     judge();
+}
+
+// A restored node stores the finding, so that it does not vote beside nodes that lack it either.
+void ledger::note_restored_members() {
+    if (state_.cluster.incarnation == 0) {
+        return;
+    }
+    const merged_states found = exchange_.merged(state_.cluster.incarnation);
+    restored_ = found.restored;
+    for (const node_id each : restored_) {
+        ports_.problem(fmt::format(
+            "{} has an older state than it had before, so it was restored from an image or is a "
+            "replaced machine: its disks are not in sync, and it has no vote until a majority of "
+            "the others has stored that",
+            ports_.name_of(each)));
+    }
+    if (restored_.contains(self_) && state_.votes) {
+        state_.position = position_of(state_);
+        state_.votes = false;
+        merge_positions(state_.seen, found.best.seen);
+        writer_.save();
+    }
 }
 
 // Whether the members can form a view, which all of them find alike.
@@ -117,10 +145,12 @@ bool ledger::can_form(std::uint64_t incarnation) {
         ports_.problem(fmt::format("two different records of {} have one version", name));
     }
     best_ = std::move(found.best);
+    shrunk_.merge(found.shrunk);
     who_.voters = found.voters;
     who_.steady = found.steady;
     who_.sole = lone_half(best_.cluster, who_.voters);
     if (who_.sole && (format() < codec_format_of_two_nodes ||
+                      right_waits_for() != stored_right_wait::obstacle::none ||
                       !may_decide_alone(exchange_.state_of(*who_.sole), *who_.sole))) {
         who_.sole.reset();
     }
@@ -163,6 +193,7 @@ void ledger::receive(node_id from, const promised& what) {
 
 void ledger::open_view() {
     phase_ = phase::open;
+    right_wait_.end();
     steady_ = who_.sole.value_or(self_) == self_; // no other node can win beside a sole voter
     if (members().size() > 1 && !who_.sole) {
         device_.common_view_opened(exchange_.device_terms(),
@@ -175,8 +206,50 @@ void ledger::open_view() {
     for (auto& [name, record] : state_.resources) {
         record.at.view = view_;
     }
-    writer_.save();
+    merge_positions(state_.seen, best_.seen);
+    save();
     ports_.view_moved();
+}
+
+// In an open view.
+void ledger::save() {
+    if (state_.votes && members().size() > 1) {
+        state_.position = position_of_records(state_);
+    }
+    writer_.save();
+}
+
+// --- the stored right to decide alone ---
+
+stored_right_wait::obstacle ledger::right_waits_for() const {
+    return phase_ == phase::minority && members().size() == 1 && state_.votes && is_sole_voter()
+               ? right_wait_.waits_for()
+               : stored_right_wait::obstacle::none;
+}
+
+instant ledger::wakes_at() const {
+    const bool waits = right_waits_for() != stored_right_wait::obstacle::none;
+    return std::min(device_.waits_until(), waits ? right_wait_.ends_at() : never);
+}
+
+void ledger::network_changed(bool has_link, instant join_time) {
+    right_wait_.network_changed(has_link, join_time, ports_.now());
+}
+
+void ledger::trust_stored_right() {
+    const bool has_waited = right_waits_for() != stored_right_wait::obstacle::none;
+    right_wait_.end();
+    if (has_waited) {
+        ++revision_;
+        judge();
+    }
+}
+
+void ledger::timer() {
+    follow_device(false);
+    if (right_wait_.ends_at() <= ports_.now()) {
+        trust_stored_right();
+    }
 }
 
 // --- the quorum device ---
@@ -192,10 +265,12 @@ void ledger::was_in_contact(instant when) {
 }
 
 void ledger::device_connected(std::uint64_t connection) {
+    right_wait_.device_connected(connection != 0, ports_.now());
     follow_device(device_.connected(connection));
 }
 
 void ledger::corosync_counted(bool is_quorate, bool is_alone) {
+    right_wait_.corosync_counted(is_quorate, ports_.now());
     follow_device(device_.counted(is_quorate, is_alone));
 }
 
@@ -274,6 +349,7 @@ void ledger::receive(node_id from, const acknowledged& what) {
     if (what.view != view_ || !open()) {
         return;
     }
+    std::uint64_t counted = 0;
     for (const acknowledged::entry& each : what.records) {
         const auto found = state_.resources.find(each.resource);
         if (!each.cluster && found == state_.resources.end()) {
@@ -290,11 +366,21 @@ void ledger::receive(node_id from, const acknowledged& what) {
             continue;
         }
         progress& known = each.cluster ? cluster_ : resources_[each.resource];
-        known.acknowledged[from] = each.counter;
+        counted += each.counter - std::exchange(known.acknowledged[from], each.counter);
         check(each.resource, record, known);
     }
+    note_position(from, counted);
     regain_vote();
     end_sole_view();
+}
+
+// An older daemon stores no position of its own.
+void ledger::note_position(node_id of, std::uint64_t counted) {
+    const version reached{view_, counted_[of] += counted};
+    if (of != self_ && format() >= codec_format_of_positions && state_.seen[of] < reached) {
+        state_.seen[of] = reached;
+        writer_.save();
+    }
 }
 
 void ledger::check_all() {
@@ -345,7 +431,7 @@ void ledger::regain_vote() {
         }
     }
     state_.votes = true;
-    writer_.save();
+    save();
 }
 
 void ledger::receive(node_id from, const votes_again& what) {
@@ -389,7 +475,7 @@ void ledger::receive(node_id from, const proposal& what) {
             ports_.judged(what.resource, accepted);
         }
         if (accepted) {
-            writer_.save();
+            save();
         } else if (what.cluster && what.is == proposal::stage::ordered) {
             finish_change_of_voters(); // this void proposal may have taken the place of that one
         }
@@ -432,6 +518,9 @@ bool ledger::judge(const proposal& what) {
         state_.cluster = *std::move(next_cluster);
     } else {
         next->at.view = view_;
+        if (next->epoch != present.epoch || next->in_sync.size() > present.in_sync.size()) {
+            shrunk_.erase(what.resource);
+        }
         state_.resources[what.resource] = *std::move(next);
     }
     known.committed = false;
@@ -439,7 +528,9 @@ bool ledger::judge(const proposal& what) {
 }
 
 bool ledger::propose(const std::string& resource, const change& what) {
-    if ((std::holds_alternative<join_by_quorum>(what) && format() < codec_format_of_mesh) ||
+    // A restored engine and a stale one may have a quorum without the one that has the data.
+    if ((std::holds_alternative<join_by_quorum>(what) &&
+         (format() < codec_format_of_mesh || shrunk_.contains(resource))) ||
         (std::holds_alternative<set_configuration>(what) && format() < codec_format_of_relations)) {
         return false;
     }
@@ -484,6 +575,7 @@ bool ledger::force_majority() {
     ++revision_;
     state_.promised = next_view_ + views_skipped;
     state_.votes = true;
+    state_.position = version{state_.promised, 0};
     state_.cluster.before.clear();
     state_.cluster.nodes.erase_if(
         [this](const auto& each) { return !who_.voters.contains(each.first); });
@@ -543,7 +635,8 @@ bool ledger::would_decide_with(const vote_list& nodes) const {
 node_set ledger::members_without_record() const {
     node_set found;
     for (const auto& [node, votes] : best_.cluster.nodes) {
-        if (phase_ == phase::minority && members().contains(node) && !who_.voters.contains(node)) {
+        if (phase_ == phase::minority && members().contains(node) && !who_.voters.contains(node) &&
+            !restored_.contains(node)) {
             found.insert(node);
         }
     }

@@ -70,8 +70,12 @@ public:
     void claim_fencing(bool is_claimed);
     // A message of another member was ordered after one that this node sent at that time.
     void was_in_contact(instant when);
-    // At device().waits_until().
-    void timer() { follow_device(false); }
+    // See stored_right_wait.
+    void network_changed(bool has_link, instant join_time);
+    // An engine of this node is Primary, so only the daemon has restarted, and not the machine.
+    void trust_stored_right();
+    // At wakes_at().
+    void timer();
 
     // --- what is wanted ---
 
@@ -97,6 +101,11 @@ public:
     bool would_decide_with(const vote_list& nodes) const;
     // In a minority: the members whose votes do not count, because they have no record.
     node_set members_without_record() const;
+    // The members that were found with an older state than they had: see restored_state.hpp.
+    const node_set& restored_members() const { return restored_; }
+    // Why this node does not use the stored right to decide alone, which would give it a majority.
+    stored_right_wait::obstacle right_waits_for() const;
+    instant wakes_at() const;
     // There is no majority only because this node began to add that member as its first partner
     // before the member had the record. Nothing can have been decided since.
     bool is_stuck_adding(node_id node) const;
@@ -164,9 +173,12 @@ private:
     void weigh();
     void judge();
     bool can_form(std::uint64_t incarnation);
+    void note_restored_members();
     void open_view();
+    void save();
     void tell_what_is_stored();
     void tell_records();
+    void note_position(node_id of, std::uint64_t counted);
     void check_all();
     void finish_change_of_voters();
     void check(std::string_view name, const record_head& record, progress& known);
@@ -185,6 +197,7 @@ private:
     phase phase_ = phase::alone;
     electorate who_;
     quorum_device device_;
+    stored_right_wait right_wait_;
     bool steady_ = false;  // was in an open view since the start
     bool founded_ = false; // a cluster, which nobody was told of yet
     state_exchange exchange_;
@@ -194,6 +207,10 @@ private:
     std::uint64_t next_view_ = 0; // what it will be
     std::uint64_t view_ = 0;
     ledger_state best_;
+    node_set restored_;
+    // Resources with no new Primary or in-sync node since a restored node has left their sets.
+    std::set<std::string> shrunk_;
+    node_map<std::uint64_t> counted_; // the sum of the counters that each member has acknowledged
     node_set promised_;
     bool told_promise_ = false;
     bool told_vote_ = false;

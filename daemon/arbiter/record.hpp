@@ -54,9 +54,11 @@ struct resource_record : record_head {
     std::optional<node_id> preferred; // where it was put last by hand
     bool moving = false;              // its primary is to make way for the preferred node
 
+    // The last node in sync has returned with an older state: see restored_state.hpp.
+    bool has_lost_current_copy() const { return !removed && in_sync.empty() && epoch != 0; }
     // A new record has no members, because nobody knows yet who has all writes.
     bool excludes(node_id node) const {
-        return !removed && !in_sync.empty() && !in_sync.contains(node);
+        return has_lost_current_copy() || (!removed && !in_sync.empty() && !in_sync.contains(node));
     }
 
     friend bool operator==(const resource_record&, const resource_record&) = default;
@@ -70,6 +72,9 @@ struct ledger_state {
     bool votes = false;
     cluster_record cluster;
     std::map<std::string, resource_record> resources; // by name
+    // See restored_state.hpp.
+    std::optional<version> position;
+    node_map<version> seen;
 
     friend bool operator==(const ledger_state&, const ledger_state&) = default;
 };

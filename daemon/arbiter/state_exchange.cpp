@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "daemon/arbiter/codec.hpp"
+#include "daemon/arbiter/restored_state.hpp"
 
 namespace lockstep::arbiter {
 
@@ -107,13 +108,36 @@ std::set<std::uint64_t> state_exchange::clusters() const {
     return found;
 }
 
+// Beside an older daemon no member has sent positions, so all members still judge alike.
+void state_exchange::find_restored(std::uint64_t incarnation, merged_states& into) const {
+    for (const auto& [node, told] : told_) {
+        if (told.state.cluster.incarnation == incarnation) {
+            merge_positions(into.best.seen, told.state.seen);
+        }
+    }
+    for (const auto& [node, seen] : into.best.seen) {
+        const auto told = told_.find(node);
+        if (told != told_.end() && told->second.state.cluster.incarnation == incarnation &&
+            position_of(told->second.state) < seen) {
+            into.restored.insert(node);
+        }
+    }
+}
+
 merged_states state_exchange::merged(std::uint64_t incarnation) const {
     merged_states made;
+    find_restored(incarnation, made);
+    // A restored node may have written higher versions with a right that had ended.
+    const bool has_other_source = std::ranges::any_of(told_, [&](const auto& each) {
+        return each.second.state.cluster.incarnation == incarnation &&
+               !made.restored.contains(each.first);
+    });
     for (const auto& [node, told] : told_) {
-        if (!belongs(told.state, incarnation)) {
+        const bool is_restored = made.restored.contains(node);
+        if (!belongs(told.state, incarnation) || (is_restored && has_other_source)) {
             continue;
         }
-        if (told.state.votes) {
+        if (told.state.votes && !is_restored) {
             made.voters.insert(node);
         }
         if (told.steady) {
@@ -132,6 +156,7 @@ merged_states state_exchange::merged(std::uint64_t incarnation) const {
             }
         }
     }
+    made.shrunk = leave_all_sets(made.best, made.restored);
     return made;
 }
 

@@ -23,6 +23,8 @@ struct merged_states {
     node_set voters;   // see electorate
     node_set steady;
     std::vector<std::string> conflicts; // resources with two different records of one version
+    node_set restored;                  // see restored_state.hpp
+    std::set<std::string> shrunk;       // resources whose in-sync sets have lost a restored node
 };
 
 class state_exchange {
@@ -61,6 +63,8 @@ public:
     quorum_device::terms device_terms() const;
 
 private:
+    void find_restored(std::uint64_t incarnation, merged_states& into) const;
+
     const node_id self_;
     node_set members_;
     std::uint64_t nonce_;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/resource/restored_faults.hpp"
 #include "kernel/base/crc32c.hpp"
 
 namespace lockstep::supervision {
@@ -94,6 +95,10 @@ std::vector<node_fault> cluster_faults(const cluster_evidence& seen) {
                        {"lockstepd", "", "the node has no record of the cluster, so it cannot vote",
                         "Start the other voting nodes. If all are online, repeat lockstep add-node "
                         "for it on the first node"}});
+    }
+    for (const auto& more :
+         {daemon::distrusted_votes(seen.node), daemon::lost_current_copies(seen.node)}) {
+        all.insert(all.end(), more.begin(), more.end());
     }
     for (const auto& [resource, record] : book.state().resources) {
         add_replication_faults(resource, seen, failed, all);

@@ -46,6 +46,10 @@ struct corosync_changed {
 struct device_connected {
     std::uint64_t connection = 0;
 };
+// Whether this node is connected to a network on which it could find the other nodes.
+struct link_reported {
+    bool has_carrier = false;
+};
 struct fenceable_changed {
     node_set nodes;
 };
@@ -108,12 +112,12 @@ struct timer_expired {};
 
 } // namespace events
 
-using event =
-    std::variant<events::configured, events::cluster_configured, events::members_changed,
-                 events::message_received, events::corosync_changed, events::device_connected,
-                 events::fenceable_changed, events::node_fenced, events::engine_reported,
-                 events::engines_listed, events::services_reported, events::probed,
-                 events::request_received, events::client_left, events::ledger_stored,
-                 events::command_ended, events::task_ended, events::timer_expired>;
+using event = std::variant<events::configured, events::cluster_configured, events::members_changed,
+                           events::message_received, events::corosync_changed,
+                           events::device_connected, events::link_reported,
+                           events::fenceable_changed, events::node_fenced, events::engine_reported,
+                           events::engines_listed, events::services_reported, events::probed,
+                           events::request_received, events::client_left, events::ledger_stored,
+                           events::command_ended, events::task_ended, events::timer_expired>;
 
 } // namespace lockstep::daemon

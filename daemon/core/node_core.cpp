@@ -179,6 +179,12 @@ void node_core::take(const events::device_connected& what) {
     resources_.majority_may_differ();
 }
 
+void node_core::take(const events::link_reported& what) {
+    const std::chrono::nanoseconds join_time = node_.cluster.detection;
+    node_.arbiter.network_changed(what.has_carrier,
+                                  static_cast<arbiter::instant>(join_time.count()));
+}
+
 void node_core::take(const events::fenceable_changed& what) {
     node_.fenceable = what.nodes;
     for (const auto& [name, resource] : resources_.all()) {

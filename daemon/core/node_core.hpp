@@ -60,6 +60,7 @@ private:
     void take(const events::message_received& what);
     void take(const events::corosync_changed& what);
     void take(const events::device_connected& what);
+    void take(const events::link_reported& what);
     void take(const events::fenceable_changed& what);
     void take(const events::node_fenced& what);
     void take(const events::engine_reported& what) { resources_.engine(what.resource, what.facts); }

@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "daemon/cluster/corosync/device_connection.hpp"
+#include "daemon/lockstepd/health/carrier_probe.hpp"
 
 namespace lockstep::daemon {
 
@@ -27,6 +28,9 @@ void corosync_listener::membership(const std::optional<corosync::membership_view
 void corosync_listener::poll_device() {
     device_timer_.set(std::chrono::seconds(2));
     look_at_device(true);
+    if (!env_.core.book().open() && env_.core.book().is_sole_voter()) {
+        env_.post(events::link_reported{probes::has_cluster_carrier(env_.cluster)});
+    }
 }
 
 // Each change costs a new view. A connection therefore counts only after it has lasted from one

@@ -80,6 +80,10 @@ constexpr std::array<line, causes> lines = {{
      "remove the node from its exclude statement"},
     {"old-configuration", "this node has not loaded the applied configuration yet",
      "lockstep log says why; lockstep promote overrides it"},
+    {"current-copy-lost",
+     "the node with the only current copy has returned as a restored image or a replaced machine",
+     "start the current machine in its place, or accept the loss; then lockstep create --in-sync "
+     "NODE names the node with the newest data"},
 }};
 
 std::string names(const known_of_resource& known, const arbiter::node_set& nodes) {
@@ -272,6 +276,9 @@ cause cause_of(const known_of_resource& known) {
     if (known.engine.primary && !has_data(known.engine)) {
         return cause::no_data;
     }
+    if (known.record != nullptr && known.record->has_lost_current_copy()) {
+        return cause::current_copy_lost;
+    }
     if (known.waits_for == reason::no_majority && known.has_majority) {
         return known.is_recorded ? cause::commit : cause::no_record;
     }
@@ -367,6 +374,10 @@ explanation explain(const known_of_resource& known) {
         return {std::string(text.word), std::string(text.why),
                 evidence(known, why) + "; the engine on this node has no quorum",
                 known.missing_votes};
+    }
+    if (why == cause::no_majority && !known.distrusted_vote.empty()) {
+        return {std::string(text.word), std::string(text.why),
+                votes(known) + "; " + known.distrusted_vote, known.remedy_for_vote};
     }
     const bool lacks_corosync = why == cause::no_majority && known.members.empty();
     return {std::string(text.word), std::string(text.why), evidence(known, why),

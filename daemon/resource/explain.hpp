@@ -53,8 +53,9 @@ enum class cause : std::uint8_t {
     awaits,
     excluded,
     behind,
+    current_copy_lost,
 };
-constexpr std::size_t causes = 35;
+constexpr std::size_t causes = 36;
 
 struct known_of_resource {
     known_of_resource(const arbiter::node_set& group, const placement::reports::of_nodes& said)
@@ -77,6 +78,9 @@ struct known_of_resource {
     std::string trouble;
     std::string missing_votes; // of the engine's quorum, in sentences with their remedy
     std::string quorum_device; // the host of corosync's; empty: it has none
+    // A member whose stored vote does not count, in a sentence; and the remedy.
+    std::string distrusted_vote;
+    std::string remedy_for_vote;
     const arbiter::resource_record* record = nullptr; // the committed one
     const arbiter::cluster_record* cluster = nullptr; // committed or not
     const arbiter::node_set& members;

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "daemon/resource/resource_report.hpp"
+#include "daemon/resource/restored_faults.hpp"
 
 namespace lockstep::daemon {
 
@@ -246,6 +247,10 @@ known_of_resource local_resources::known_of(const std::string& resource) const {
     known.is_recorded = recorded != book.state().resources.end() && !recorded->second.removed;
     known.name_of = [this](node_id node) { return node_.cluster.name_of(node); };
     known.quorum_device = node_.cluster.quorum.device_host;
+    for (const auto& [node, fault] : distrusted_votes(node_)) {
+        known.distrusted_vote = node_.cluster.name_of(node) + ": " + fault.text;
+        known.remedy_for_vote = fault.remedy;
+    }
     const auto found = all_.find(resource);
     const auto* const served = std::as_const(node_.arbiter).resource(resource);
     if (found != all_.end() && served != nullptr) {

@@ -19,6 +19,8 @@ TIE = {"NODES": 3, "DISKS": 3, "FOUNDERS": 7}
 TIE_AND_DISK = {"NODES": 4, "DISKS": 11, "FOUNDERS": 7}
 FORWARDING = {"MODEL": "forwarding"}
 REMOTE_LOG = {"MODEL": "remote_log"}
+RESTORE = {"MODEL": "restore", "NODES": 3}
+RESTORE_OF_TWO = {"MODEL": "restore", "NODES": 2}
 
 RULES = {"MAJORITY": THREE, "NEW_GENERATION": THREE, "TWO_GENERATIONS": THREE, "READ_LEASE": THREE,
          "LEASE_WAIT": THREE, "RESTART_WAIT": THREE, "NO_VOTE_WITHOUT_DISK": THREE, "TIE_BREAKER_LEARNS": TIE,
@@ -26,12 +28,15 @@ RULES = {"MAJORITY": THREE, "NEW_GENERATION": THREE, "TWO_GENERATIONS": THREE, "
          "TWO_AFTER_LOSS": THREE, "TIE_BREAKER_LAST": TIE_AND_DISK, "SOLE_NEEDS_PRIMARY": TIE,
          "DURABLE_REPLY": FORWARDING, "GRANT_WAITS": FORWARDING, "DEMOTION_DRAINS": FORWARDING,
          "WAIT_FOR_RECEIPT": REMOTE_LOG, "FLUSH_BEFORE_FORGET": REMOTE_LOG, "FLUSH_BEFORE_NAMING": REMOTE_LOG,
-         "UNNAME_BEFORE_ALONE": REMOTE_LOG, "LOG_RECENT_EXTENT": REMOTE_LOG, "DROP_AT_LATER_WRITE": REMOTE_LOG}
+         "UNNAME_BEFORE_ALONE": REMOTE_LOG, "LOG_RECENT_EXTENT": REMOTE_LOG, "DROP_AT_LATER_WRITE": REMOTE_LOG,
+         "POSITIONS": RESTORE, "NO_VOTE": RESTORE, "LEAVES_SETS": RESTORE, "COUNTS_LATE": RESTORE,
+         "ALONE_STANDS": RESTORE_OF_TWO, "OTHERS_RECORDS": RESTORE_OF_TWO, "RIGHT_WAITS": RESTORE_OF_TWO}
 SEARCHES = [("three disks", THREE, 3), ("two disks and a tie-breaker", TIE, 4), ("two Primaries", FORWARDING, 6),
             ("those and a new disk", TIE_AND_DISK, 2),
             ("those and a new tie-breaker", {"NODES": 4, "DISKS": 3, "FOUNDERS": 7}, 2),
             ("three disks and a new one", {"NODES": 4, "DISKS": 15, "FOUNDERS": 7}, 2),
-            ("a remote activity log", REMOTE_LOG, 2)]
+            ("a remote activity log", REMOTE_LOG, 2),
+            ("a restored machine beside a voter", RESTORE, 1), ("a restored machine of two", RESTORE_OF_TWO, 1)]
 
 
 def search(settings: dict, *options: str) -> tuple[int, str]:

@@ -184,7 +184,7 @@ def daemons_of_two_versions_serve_together(it):
     replace(it.gamma, "lockstepd", 1)
     replace(it.gamma, "lockstepd-later", 1)
     replace(it.beta, "lockstepd-later", 1)
-    replace(it.alpha, "lockstepd-later", 6)
+    replace(it.alpha, "lockstepd-later", 7)
     it.until_record(it.gamma, primary=2, in_sync=[1, 2], held=False)
     for lines in it.running.values():
         while lines.next(0.1):

@@ -8,3 +8,6 @@ foreach(task IN ITEMS setup join add apply third move grow shutdown invite repla
     lockstep_scenarios(interrupted_${task}_${how} 1200 interruption_scenarios.py ${task} ${how})
   endforeach()
 endforeach()
+foreach(third IN ITEMS voter device)
+  lockstep_scenarios(restored_machine_${third} 900 restored_machine_scenarios.py ${third})
+endforeach()

@@ -12,6 +12,8 @@ target_link_libraries(simulation_cluster PUBLIC simulation_world simulation_core
                       kernel_control_binding)
 lockstep_room_options(simulation_cluster)
 
+lockstep_test(simulation_restored_machine APART SOURCES restored_machine_test.cpp LIBRARIES simulation_cluster
+              LABELS simulation)
 lockstep_test(simulation_relations LONG SOURCES relations_test.cpp related_cluster.cpp DEPENDS daemon/resource
               LIBRARIES simulation_core_host fmt::fmt LABELS simulation)
 set_tests_properties(simulation_relations PROPERTIES COST 10) # it would otherwise be the last to begin

@@ -1,5 +1,7 @@
 #include "simulation/cluster/cluster.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
@@ -258,6 +260,32 @@ bool cluster::may_lose_state(node_id id) {
     return others > size() / 2;
 }
 
+// --- machines that are copied or exchanged ---
+
+cluster::machine_image cluster::image_of(node_id id) {
+    return {daemons_.at(id).disk, engine(id)->data_disk(0).snapshot()};
+}
+
+void cluster::restore(node_id id, const machine_image& from) {
+    restored_.insert(id);
+    daemons_.at(id).disk = from.state;
+    engine(id)->data_disk(0).restore(from.blocks);
+}
+
+void cluster::replace_machine(node_id id) {
+    daemons_.at(id).disk.reset();
+    engine(id)->replace_disk(0);
+}
+
+void cluster::plug_cable(node_id id, bool is_plugged) {
+    machine& its = machines_.at(id);
+    its.is_plugged = is_plugged;
+    its.part = is_plugged ? 0 : 100 + id;
+    ++its.device_connection;
+    engines.cut_off(id - 1, !is_plugged);
+    network_changes(is_plugged ? return_noticed_within : loss_noticed_within);
+}
+
 // --- corosync's network ---
 
 void cluster::split(const std::map<node_id, unsigned>& parts) {
@@ -327,9 +355,11 @@ void cluster::tell_of_corosync(node_id id) {
     bool is_quorate = 2 * nodes.size() > size();
     if (settings_.daemon.quorum_device) {
         device_votes_for_ = is_quorate ? 0 : device_votes_for_;
-        is_quorate = is_quorate || (!own.still && has_vote_of_device(id));
-        at(id).post_soon(daemon::events::device_connected{own.device_connection});
+        is_quorate = is_quorate || (!own.still && own.is_plugged && has_vote_of_device(id));
+        at(id).post_soon(
+            daemon::events::device_connected{own.is_plugged ? own.device_connection : 0});
     }
+    at(id).post_soon(daemon::events::link_reported{own.is_plugged});
     at(id).post_soon(daemon::events::corosync_changed{nodes, is_quorate});
 }
 
@@ -386,6 +416,12 @@ void cluster::after_event() {
 void cluster::work() {
     work_due_ = false;
     daemons_.step();
+    for (node_id id = 1; id <= size(); ++id) {
+        if (const arbiter::ledger* const book = daemons_.at(id).running_ledger();
+            book != nullptr && !std::ranges::includes(restored_, book->restored_members())) {
+            engines.fail_with(fmt::format("daemon {} wrongly takes a node for restored", id));
+        }
+    }
 }
 
 std::string cluster::describe() {

@@ -66,6 +66,19 @@ public:
     // A majority of the others would still know what was promised.
     bool may_lose_state(node_id id);
 
+    // --- machines that are copied or exchanged ---
+    struct machine_image {
+        std::optional<arbiter::ledger_state> state;
+        disk::image blocks; // with internal metadata
+    };
+    machine_image image_of(node_id id);
+    // The node must be off.
+    void restore(node_id id, const machine_image& from);
+    // The node must be off. It gets an empty disk, and has no state.
+    void replace_machine(node_id id);
+    // Without its cable a node reaches neither corosync, nor its peers, nor the quorum device.
+    void plug_cable(node_id id, bool is_plugged);
+
     // --- corosync's network: nodes with the same number hear each other ---
     void split(const std::map<node_id, unsigned>& parts);
     // The quorum device votes for this one of the two nodes at the next split.
@@ -91,6 +104,7 @@ private:
     struct machine {
         bool powered = true;
         bool still = false;
+        bool is_plugged = true;
         std::uint64_t boot = 1;
         unsigned part = 0; // of corosync's network
         instant aware = 0; // when it notices what has become of it; 0: it has
@@ -125,6 +139,7 @@ private:
     arbiter::resource_record record_;
     std::uint64_t power_losses_ = 0;
     node_id device_votes_for_ = 0; // 0: for both nodes together
+    node_set restored_;
     bool work_due_ = false;
 };
 

@@ -8,7 +8,7 @@ list(TRANSFORM sources PREPEND ${CMAKE_SOURCE_DIR}/daemon/arbiter/)
 add_library(arbiter_later OBJECT ${sources})
 lockstep_room_options(arbiter_later)
 target_compile_options(arbiter_later PRIVATE -O0)
-target_compile_definitions(arbiter_later PUBLIC LOCKSTEP_CODEC_FORMAT=6)
+target_compile_definitions(arbiter_later PUBLIC LOCKSTEP_CODEC_FORMAT=7)
 target_link_libraries(arbiter_later PUBLIC daemon_arbiter)
 lockstep_test(arbiter_versions_test APART SOURCES versions_test.cpp LIBRARIES arbiter_later)
 

@@ -2,6 +2,7 @@
 #include <string>
 
 #include "daemon/arbiter/codec.hpp"
+#include "daemon/arbiter/restored_state.hpp"
 #include "kernel/base/crc32c.hpp"
 #include "unit/cmocka.hpp"
 
@@ -29,6 +30,8 @@ ledger_state some_state() {
     data.preferred = 1;
     data.moving = true;
     out.resources["gone"].removed = true;
+    out.position = version{41, 9};
+    out.seen = {{2, {41, 0}}, {3, {40, 8}}};
     return out;
 }
 
@@ -52,6 +55,20 @@ void the_state_reads_as_it_was_written(void**) {
     const auto state = decode_state(encode(some_state()));
     assert_true(state.has_value());
     assert_true(*state == some_state());
+}
+
+// Release 0.4.0 passes these records on and rewrites them, but does not advance the positions.
+void positions_that_an_earlier_release_has_rewritten_are_dropped(void**) {
+    ledger_state stored = with_positions_as_records(some_state());
+    stored.position.reset();
+    stored.seen.clear();
+    for (auto& [name, record] : stored.resources) {
+        assert_true(name == "data" || name == "gone" ||
+                    (record.removed && record.incarnation != 0));
+        record.at.view = 42;
+    }
+    const ledger_state read = decode_state(encode(stored)).value();
+    assert_true(!read.position && read.seen.empty() && read.resources.size() == 2);
 }
 
 void every_message_reads_as_it_was_written(void**) {
@@ -167,8 +184,8 @@ void an_error_says_what_is_wrong(void**) {
     refused(bad, "wrong magic number");
     refused(encode(message(present{1})), "wrong magic number");
     bad = good;
-    written(bad, 5, 6);
-    refused(bad, "format 6, this version knows 1 to 5");
+    written(bad, 5, 7);
+    refused(bad, "format 7, this version knows 1 to 6");
     bad = good;
     written(bad, 20, 0xFF);
     refused(bad, "checksum does not match");
@@ -220,6 +237,7 @@ int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(troubles_keep_their_meaning_beside_release_0_3_0),
         cmocka_unit_test(the_state_reads_as_it_was_written),
+        cmocka_unit_test(positions_that_an_earlier_release_has_rewritten_are_dropped),
         cmocka_unit_test(every_message_reads_as_it_was_written),
         cmocka_unit_test(every_bit_that_is_changed_is_noticed),
         cmocka_unit_test(every_shorter_or_longer_text_is_refused),

@@ -259,6 +259,93 @@ void a_store_that_failed_is_tried_again(void**) {
     assert_int_equal(data_of(nodes, 1).epoch, 1);
 }
 
+// --- restored machines ---
+
+// The node starts with that state, and the others notice.
+void restore(group& in, node_id node, const ledger_state& image) {
+    in.crash(node);
+    in.at(node).disk = image;
+    in.start(node);
+}
+
+void settle_despite_findings(group& in) {
+    for (in.forgive(); in.step(); in.forgive()) {
+        assert_true(in.fault().empty() || in.fault().find("an older state") != std::string::npos ||
+                    in.fault().ends_with("are two histories"));
+    }
+}
+
+void a_restored_node_remembers_that_it_has_no_vote(void**) {
+    group nodes(11, 3);
+    found(nodes);
+    const ledger_state image = *nodes.at(2).disk;
+    nodes.crash(1);
+    nodes.settle();
+    restore(nodes, 2, image);
+    settle_despite_findings(nodes);
+    assert_true(nodes.at(3).book->restored_members() == node_set{2});
+    nodes.crash(3); // the only one that has seen its later state
+    nodes.crash(2);
+    nodes.start(2);
+    nodes.start(1);
+    settle_despite_findings(nodes);
+    assert_false(nodes.at(1).book->open());
+    nodes.start(3);
+    settle_despite_findings(nodes);
+    assert_true(all_open(nodes) && nodes.at(2).disk->votes);
+}
+
+// These are the steps of lockstepd(8).
+void the_administrator_can_accept_one_of_two_nodes_that_was_restored(void**) {
+    group nodes(12, 2);
+    found(nodes);
+    const ledger_state image = *nodes.at(2).disk;
+    ledger& other = *nodes.at(1).book;
+    assert_true(other.propose("data", join_set{2}));
+    nodes.settle();
+    restore(nodes, 2, image);
+    settle_despite_findings(nodes);
+    assert_true(!other.open() && other.force_majority());
+    settle_despite_findings(nodes);
+    assert_true(other.propose_cluster(set_nodes{{{1, 1}, {2, 1}}}));
+    settle_despite_findings(nodes);
+    assert_true(data_of(nodes, 2).in_sync == node_set{1});
+    nodes.crash(2);
+    nodes.start(2);
+    nodes.settle();
+    assert_true(all_open(nodes) && nodes.fault().empty());
+}
+
+void the_views_of_a_restored_sole_voter_count_for_nothing(void**) {
+    group nodes(13, 2);
+    const auto go_on_without = [&nodes](node_id lost) {
+        nodes.crash(lost);
+        nodes.settle();
+        nodes.at(3 - lost).book->say_off(lost);
+        nodes.settle();
+    };
+    found(nodes);
+    go_on_without(2);
+    const ledger_state image = *nodes.at(1).disk;
+    nodes.start(2);
+    nodes.settle();
+    assert_true(nodes.at(1).book->propose("data", join_set{2}));
+    nodes.settle();
+    go_on_without(1);
+    nodes.split({{1, 1}});
+    nodes.at(1).disk = image;
+    for (int boots = 0; boots < 5; ++boots) {
+        nodes.crash(1);
+        nodes.start(1);
+        nodes.at(1).book->trust_stored_right();
+        settle_despite_findings(nodes);
+    }
+    assert_true(nodes.at(1).book->view() > nodes.at(2).book->view());
+    nodes.heal();
+    settle_despite_findings(nodes);
+    assert_true(data_of(nodes, 1).in_sync == node_set{2});
+}
+
 // --- random histories ---
 
 change some_change(group& in) {
@@ -321,6 +408,7 @@ void disturb(group& in, bool& state_was_lost) {
     case 5:
         if (!its.up()) {
             in.start(node);
+            its.book->trust_stored_right(); // these histories have no clock
         }
         return;
     case 6:
@@ -452,6 +540,9 @@ int main() {
         cmocka_unit_test(less_than_half_do_not_decide_though_the_rest_is_off),
         cmocka_unit_test(nodes_of_another_cluster_have_no_say),
         cmocka_unit_test(a_store_that_failed_is_tried_again),
+        cmocka_unit_test(a_restored_node_remembers_that_it_has_no_vote),
+        cmocka_unit_test(the_administrator_can_accept_one_of_two_nodes_that_was_restored),
+        cmocka_unit_test(the_views_of_a_restored_sole_voter_count_for_nothing),
         cmocka_unit_test(what_is_committed_is_one_history_whatever_happens),
         cmocka_unit_test(a_minority_can_be_declared_the_new_cluster),
         cmocka_unit_test(a_node_that_was_added_too_early_can_be_added_again),

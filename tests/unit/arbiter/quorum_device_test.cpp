@@ -52,6 +52,10 @@ struct pair_with_device final : test::surroundings {
         nodes.crash(node);
         nodes.start(node);
         nodes.settle();
+        assert_false(book(node).open()); // the state may be from an image
+        time += 60 * second;
+        book(node).timer();
+        nodes.settle();
         return book(node).open();
     }
     void heal() {
@@ -151,6 +155,7 @@ void a_promise_by_an_earlier_release_ends_it_too(void**) {
     it.nodes.crash(1);
     ++it.nodes.at(1).disk.value().promised;
     it.nodes.start(1);
+    it.book(1).trust_stored_right();
     it.nodes.settle();
     assert_false(it.book(1).open());
 }

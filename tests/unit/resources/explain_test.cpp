@@ -188,6 +188,19 @@ void the_relation_that_decides_is_named(void**) {
     says(now.known, cause::awaits, "it starts after db");
 }
 
+void a_restored_machine_is_named(void**) {
+    scene now;
+    now.known.waits_for = reason::no_majority;
+    now.known.distrusted_vote = "beta: it was restored";
+    now.known.remedy_for_vote = "start the other one";
+    says(now.known, cause::no_majority, "beta: it was restored");
+    assert_string_equal(explain(now.known).remedy.c_str(), "start the other one");
+    now.known.waits_for = reason::not_in_sync;
+    now.record.in_sync.clear();
+    now.record.epoch = 1;
+    says(now.known, cause::current_copy_lost, "in sync none");
+}
+
 void every_cause_was_seen(void**) {
     assert_int_equal(seen.size(), causes);
 }
@@ -202,6 +215,7 @@ int main() {
         cmocka_unit_test(a_record_that_is_missing_is_not_a_missing_majority),
         cmocka_unit_test(a_primary_that_is_frozen_says_by_what),
         cmocka_unit_test(the_relation_that_decides_is_named),
+        cmocka_unit_test(a_restored_machine_is_named),
         cmocka_unit_test(every_cause_was_seen),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);
