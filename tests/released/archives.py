@@ -27,6 +27,10 @@ def save(it, archive, *more):
     run("tar", "-C", top, "--sparse", "-cJf", archive, *files)
 
 
-def load(it, release, name):
+def unpack(it, release, name):
     run("tar", "-C", it.cluster.directory, "--overwrite", "-xf", FIXTURES / release / f"{name}.tar.xz")
+
+
+def load(it, release, name):
+    unpack(it, release, name)
     it.cluster.start()

@@ -1,9 +1,10 @@
-"""The versions of lockstep apply, the node names and the rollback files that release 30d5ab7b stored.
+"""The versions of lockstep apply, the node names and the rollback files that the releases from 30d5ab7b on stored.
 
     later_formats_scenarios.py STAGE                    prints TAP
     later_formats_scenarios.py STAGE --record RELEASE   makes the fixtures; STAGE is an installation of that release
 """
 
+import functools
 import sys
 
 from harness.checks import ended, has, same, until
@@ -15,7 +16,7 @@ from harness.sites import TwoSites
 from archives import FIXTURES, holds, load, save, write
 from deployment import deployment
 
-RELEASE = "30d5ab7b"
+RELEASES = ("30d5ab7b", "6c8715d7")
 POLICY = """resource db {{ promotion self; prefer beta; services {{
     command mark {{ start "touch /run/{0}"; stop "rm -f /run/{0}"; monitor "test -e /run/{0}"; }}
 }} }}
@@ -52,9 +53,18 @@ def interrupt_a_resync(sites):
     same(status(sites.gamma)["devices"][0]["disk-state"], "Inconsistent")
 
 
-def released_versions_are_listed_and_applied_again(stage):
+def for_each_release(scenario):
+    @functools.wraps(scenario)
+    def run(stage):
+        for release in RELEASES:
+            scenario(stage, release)
+    return run
+
+
+@for_each_release
+def released_versions_are_listed_and_applied_again(stage, release):
     with service_cluster("released-versions", stage, ["db"], 16 << 20) as it:
-        load(it, RELEASE, "versions")
+        load(it, release, "versions")
         it.on_all("drbdadm up all")
         for node in it.nodes:
             it.start_daemon(node)
@@ -65,18 +75,20 @@ def released_versions_are_listed_and_applied_again(stage):
         until(lambda: it.beta.try_run("test", "-e", "/run/first").returncode == 0, "the first version's step runs")
 
 
-def released_node_names_reveal_exchanged_node_ids(stage):
+@for_each_release
+def released_node_names_reveal_exchanged_node_ids(stage, release):
     with service_cluster("released-versions", stage, ["db"], 16 << 20) as it:
         exchanged = it.cluster.configuration("").replace("beta", "@").replace("gamma", "beta").replace("@", "gamma")
         it.alpha.put("etc/corosync/corosync.conf", exchanged)
-        load(it, RELEASE, "versions")
+        load(it, release, "versions")
         it.start_daemon(it.alpha)
         same([each.get("blocked") for each in it.status(it.alpha)["resources"]], [True])
 
 
-def a_released_rollback_point_serves_a_takeover(stage):
+@for_each_release
+def a_released_rollback_point_serves_a_takeover(stage, release):
     with deployment("released-rollback", stage, "mesh") as it:
-        load(it, RELEASE, "rollback")
+        load(it, release, "rollback")
         TwoSites(it.cluster).configure()
         it.gamma.run("drbdadm", "up", "r0")
         ended(it.gamma.try_run("lockstep", "takeover", "r0", "--yes"), 0, "A resync was interrupted")

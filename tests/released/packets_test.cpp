@@ -59,6 +59,15 @@ void packets_of_release_0_3_are_read_and_written_alike(void**) {
     assert_int_equal(next, packets.size());
 }
 
+void packets_of_release_0_4_are_read_and_written_alike(void**) {
+    const auto packets = released_packets("6c8715d7");
+    std::size_t next = 0;
+    released::each_sample_of_0_4(
+        [&](const wire::protocol& rules, wire::command code, std::uint16_t volume,
+            const auto& value) { assert_alike(packets.at(next++), rules, code, volume, value); });
+    assert_int_equal(next, packets.size());
+}
+
 // Two nodes connect, and each receives `features` as the other's. Returns what node 1 really sent.
 packet connect_with(const packet& features, unsigned expected_version) {
     mesh_story it(hosts(2), mesh_story::unstarted{});
@@ -106,6 +115,7 @@ int main() {
         cmocka_unit_test(released_packets_are_read_and_written_alike),
         cmocka_unit_test(packets_of_mesh_versions_2_and_3_are_read_and_written_alike),
         cmocka_unit_test(packets_of_release_0_3_are_read_and_written_alike),
+        cmocka_unit_test(packets_of_release_0_4_are_read_and_written_alike),
         cmocka_unit_test(a_peer_that_sends_no_mesh_version_has_version_1),
         cmocka_unit_test(a_later_peer_gets_our_mesh_version),
     };

@@ -17,7 +17,7 @@ from harness.runner import main, run_scenarios
 from archives import FIXTURES, holds, load, save, write
 from deployment import deployment, uses_padding
 
-RELEASES = ("e9994da6", "51837eae", "30d5ab7b")
+RELEASES = ("e9994da6", "51837eae", "30d5ab7b", "6c8715d7")
 SNAPSHOT = "/var/lib/drbd/snapshot.img"
 
 

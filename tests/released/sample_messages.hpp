@@ -1,9 +1,11 @@
-// The values from which release 30d5ab7b encoded messages.txt, in message format 4.
+// The values from which the releases encoded messages.txt: 30d5ab7b in format 4, 6c8715d7 in
+// format 5.
 #pragma once
 
 #include <vector>
 
 #include "daemon/arbiter/message.hpp"
+#include "daemon/arbiter/sole_voter.hpp"
 
 namespace lockstep::released {
 
@@ -71,6 +73,30 @@ inline std::vector<arbiter::message> sample_messages() {
                              finish_nodes{}, join_by_quorum{}, set_configuration{{12, 0x4100}}}) {
         all.emplace_back(proposal{{42, 2}, false, "db", what, proposal::stage::ordered, 3});
     }
+    return all;
+}
+
+// Those, and the fields that format 5 has added.
+inline std::vector<arbiter::message> sample_messages_of_0_4() {
+    using namespace arbiter;
+    std::vector<message> all = sample_messages();
+    ledger_state sole = sample_state();
+    sole.resources[sole_voter_record] = right_to_decide_alone(2, 41);
+    all.emplace_back(hello{{{1, 5}, {2, 6}}, sole, {}, false, false, true});
+    all.emplace_back(proposal{{42, 2}, false, "db", create_resource{77, true}});
+    using enum trouble::kind;
+    report troubles;
+    for (const trouble::kind what :
+         {none, other, start_failed, monitor_failed, stop_failed, start_in_doubt, monitor_in_doubt,
+          promotion_failed, demotion_failed, excluded, behind, distant_copy, incomplete_data,
+          blocks_differ, awaits_resource}) {
+        report::entry& entry = troubles.resources.emplace_back(sample_entry(1));
+        entry.trouble = {what, "step", "detail",
+                         what == stop_failed ? trouble::force::without_sync
+                                             : trouble::force::after_sync};
+        entry.pause = 0x5100;
+    }
+    all.emplace_back(troubles);
     return all;
 }
 

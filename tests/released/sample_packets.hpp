@@ -135,4 +135,21 @@ void each_sample_of_0_3(Use use) {
     use(rules, command::lag_notice, wire::whole_resource, wire::lag_notice{0x4100, 0x4200});
 }
 
+// Calls use(rules, command, volume, payload) in the order of 6c8715d7's file.
+template <class Use>
+void each_sample_of_0_4(Use use) {
+    using wire::command;
+    wire::protocol rules = mesh_rules;
+    rules.checks_integrity = true;
+    rules.mesh_version = 3;
+    use(rules, command::early_roster, 1,
+        wire::early_roster{0x1100,
+                           {.id = 0x1201,
+                            .lineage = counting_from<33>(0x1300),
+                            .recipients = 7,
+                            .in_step = 3,
+                            .voters = {.current = 7, .next = 15}}});
+    use(rules, command::copy_notice, 2, wire::copy_notice{2, 0x2100, 5});
+}
+
 } // namespace lockstep::released

@@ -52,11 +52,35 @@ void the_recipes_of_release_0_3_keep_their_meaning(void**) {
         {"postgresql", {"/etc/postgresql", "/var/lib/postgresql"}},
         {"samba", {"/etc/samba", "/var/lib/samba"}}};
     for (const auto& [name, paths] : links) {
-        const recipe::recipe read = filled_in(RELEASED_RECIPES "/" + name + ".conf");
+        const recipe::recipe read =
+            filled_in(RELEASED_RECIPES "/30d5ab7b/recipes/" + name + ".conf");
         assert_true(read.links == paths);
         assert_true(read.access.empty());
         assert_int_equal(read.files.size(), name == "nfs" ? 4 : 0);
         assert_int_equal(read.steps.size(), name == "nfs" ? 6 : 5);
+    }
+}
+
+void the_recipes_of_release_0_4_keep_their_meaning(void**) {
+    struct meaning {
+        std::vector<std::string> links;
+        std::size_t files;
+    };
+    const std::map<std::string, meaning> all = {
+        {"compose", {{"/x"}, 2}},
+        {"iscsi", {{"/etc/tgt"}, 0}},
+        {"libvirt", {{}, 2}},
+        {"mariadb", {{"/etc/mysql"}, 0}},
+        {"nfs", {{"/var/lib/nfs", "/etc/exports"}, 4}},
+        {"postgresql", {{"/etc/postgresql", "/var/lib/postgresql"}, 0}},
+        {"samba", {{"/etc/samba", "/var/lib/samba"}, 1}}};
+    for (const auto& [name, wanted] : all) {
+        const recipe::recipe read =
+            filled_in(RELEASED_RECIPES "/6c8715d7/recipes/" + name + ".conf");
+        assert_true(read.links == wanted.links);
+        assert_int_equal(read.files.size(), wanted.files);
+        assert_int_equal(read.declared.data_paths.size(), 1);
+        assert_int_equal(recipe::health_checks(read).size(), 1);
     }
 }
 
@@ -239,6 +263,7 @@ void the_services_go_into_the_section_and_all_else_stays(void**) {
 int main() {
     const CMUnitTest tests[] = {
         cmocka_unit_test(the_recipes_of_release_0_3_keep_their_meaning),
+        cmocka_unit_test(the_recipes_of_release_0_4_keep_their_meaning),
         cmocka_unit_test(each_shipped_recipe_serves_both_managers),
         cmocka_unit_test(the_steps_of_an_address_are_removed_or_replaced),
         cmocka_unit_test(a_missing_ability_is_named_with_its_package),
