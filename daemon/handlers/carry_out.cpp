@@ -38,7 +38,7 @@ public:
     }
 
 private:
-    // Commands are named in the log and in mails.
+    // Commands and their errors are quoted in the log and in mails.
     static std::string shown(const std::string& command) {
         return settings::mask_command(command).text;
     }
@@ -46,7 +46,9 @@ private:
     daemon::child_end run(daemon::program what) {
         what.limit = reset_ ? std::min(plan_.limit, last_words) : plan_.limit;
         what.environment.push_back(fmt::format("LOCKSTEP_HANDLER={}", entry_of(at_.what).name));
-        return node_.run(what);
+        daemon::child_end end = node_.run(what);
+        end.complaint = shown(end.complaint);
+        return end;
     }
 
     bool is_fulfilled(const std::string& command) {

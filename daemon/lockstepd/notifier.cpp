@@ -7,6 +7,7 @@
 
 #include "daemon/base/log/log.hpp"
 #include "daemon/base/process/printable.hpp"
+#include "daemon/config/secrets.hpp"
 #include "daemon/handlers/notification.hpp"
 
 namespace lockstep::daemon {
@@ -226,7 +227,7 @@ void notifier::run_program(const std::vector<notice>& batch, const handlers::add
                         event = batch.front().event](const child_end& end) {
         if (end.exit_code != 0) {
             log_error(fmt::format("a notification of {} was not delivered: {}: {}", event, subject,
-                                  end.text()));
+                                  settings::mask_command(end.text()).text));
         }
         for (delivery* const each : parts) {
             each->outcome.are_done |= end.exit_code == 0;

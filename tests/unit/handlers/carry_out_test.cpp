@@ -37,7 +37,7 @@ public:
             failing, [&](const std::string& each) { return line.find(each) != line.npos; });
         daemon::child_end end;
         end.exit_code = fails ? 17 : 0;
-        end.complaint = fails ? "it is in use" : "";
+        end.complaint = fails ? "it is in use by postgres://me:hunter2@db/a" : "";
         return end;
     }
     result<> look(const std::string& resource, std::chrono::seconds) override {

@@ -52,8 +52,9 @@ static result<std::string> ask_device(const fencing::plan& plan, const std::stri
     return fencing::is_good_monitor(asked.end.exit_code, !asked.end.complaint.empty())
                ? fail(fmt::format("the device says that {} is off", node), place,
                       "if that node runs, the address or the outlet is another machine's")
-               : fail("the device does not tell the power state: " + asked.end.text(), place,
-                      "check its address, user and password");
+               : fail("the device does not tell the power state: " +
+                          settings::mask_command(asked.end.text()).text,
+                      place, "check its address, user and password");
 }
 
 result<std::string> read_power_state::run(const apply_here_options&) const {
