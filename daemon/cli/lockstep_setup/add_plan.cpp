@@ -19,6 +19,7 @@
 #include "daemon/cli/recipe/needs.hpp"
 #include "daemon/cli/recipe/recipe_reader.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
+#include "daemon/cli/setup/disks.hpp"
 #include "daemon/cli/setup/interview.hpp"
 #include "daemon/cli/setup/network.hpp"
 #include "daemon/cli/setup/plan.hpp"
@@ -160,6 +161,7 @@ private:
                     address_ = {"--address", how_.resource, it.address, it.length, it.interface};
                     placeholders_["interface"] = task().interface = it.interface;
                     task().network = how_.interface.empty() ? how_.address : "";
+                    address_warning_ = it.warning;
                 }
             });
     }
@@ -353,12 +355,16 @@ private:
         const std::string disk =
             existing_ != nullptr ? existing_->me->volumes[0].disk.value_or("") : how_.disk;
         std::uint64_t needed = 0;
+        std::uint64_t files = 0;
         for (const std::string& each : made_.moved_paths()) {
-            needed +=
-                how_.uses_copy ? 0 : transfer::measure_tree(transfer::original_of(each)).bytes;
+            const transfer::file_tree tree =
+                how_.uses_copy ? transfer::file_tree{}
+                               : transfer::measure_tree(transfer::original_of(each));
+            needed += tree.bytes;
+            files += tree.files;
         }
-        if (const std::uint64_t room = std::min(smallest_disk_bytes_, size_of_disk(disk));
-            room != 0 && needed > room - room / 20) {
+        const std::uint64_t room = std::min(smallest_disk_bytes_, size_of_disk(disk));
+        if (room != 0 && needed > room - room / 20) {
             return fail(
                 fmt::format(
                     "the service's files take {} MiB, which do not fit a resource of {} MiB",
@@ -376,7 +382,12 @@ private:
         }
         return is_current ? has_file_system(disk, made_.service.mount(), how_.resource,
                                             existing_ == nullptr)
-                                .map([this](bool has_one) { made_.has_file_system = has_one; })
+                                .and_then([&](bool has_one) {
+                                    made_.has_file_system = has_one;
+                                    return has_one ? result<>{}
+                                                   : setup::check_inodes(made_.service.mount().type,
+                                                                         room, files);
+                                })
                           : result<>{};
     }
 
@@ -411,6 +422,9 @@ private:
             made_.service = recipe::without_interface(made_.service, how_.resource);
         }
         made_.warnings = differences_from(host_, replicas);
+        if (!address_warning_.empty()) {
+            made_.warnings.push_back(address_warning_);
+        }
         if (how_.address.empty() && how_.address_agent.empty()) {
             made_.warnings.emplace_back(
                 "Without --address, Lockstep moves no address for the clients of this service");
@@ -542,6 +556,7 @@ private:
     resource_policy policy_;
     bool is_for_pacemaker_ = false;
     doctor::address_step address_;
+    std::string address_warning_;
     recipe::values placeholders_;
     std::string file_; // of the recipe
     std::uint64_t smallest_disk_bytes_ = UINT64_MAX;

@@ -1,6 +1,7 @@
 #include "daemon/cli/setup/disks.hpp"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -18,6 +19,7 @@
 #include "agent/drbdmeta/version_probe.hpp"
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/cli/setup/answers.hpp"
+#include "kernel/base/owned_fd.hpp"
 #include "kernel/base/text_file.hpp"
 
 namespace lockstep::setup {
@@ -72,6 +74,31 @@ result<std::set<std::string>> signatures_on(const std::string& path) {
         found.insert("drbd");
     }
     return found;
+}
+
+// Only the ext file systems have a fixed number, which mke2fs.conf determines. So mkfs is asked,
+// about an empty file of that size. Without an answer, the copy still counts them.
+result<> check_inodes(const std::string& type, std::uint64_t bytes, std::uint64_t files) {
+    const owned_fd model(::memfd_create("disk", MFD_CLOEXEC));
+    if (!type.starts_with("ext") || ::ftruncate(model.get(), static_cast<off_t>(bytes)) != 0) {
+        return {};
+    }
+    const std::string said =
+        daemon::run_to_end({{"env", "LC_ALL=C", "mkfs." + type, "-n",
+                             fmt::format("/proc/{}/fd/{}", ::getpid(), model.get())},
+                            {},
+                            {}})
+            .output;
+    constexpr std::string_view before = " blocks and ";
+    const std::size_t at = said.find(before);
+    std::uint64_t inodes = 0;
+    if (at == std::string::npos ||
+        !(std::istringstream(said.substr(at + before.size())) >> inodes) || files <= inodes) {
+        return {};
+    }
+    return fail(fmt::format("the service has {} files, but a new {} of {} MiB has inodes for {}",
+                            files, type, bytes >> 20U, inodes),
+                {}, "use a larger disk on each node, or XFS");
 }
 
 bool is_mounted_at(const std::string& device, const std::string& directory) {

@@ -25,6 +25,9 @@ result<> check_disk_is_free(const std::string& path);
 
 bool is_mounted_at(const std::string& device, const std::string& directory);
 
+// Whether a new file system of that type and size would have inodes for so many files.
+result<> check_inodes(const std::string& type, std::uint64_t bytes, std::uint64_t files);
+
 enum class disk_content : std::uint8_t {
     nothing,
     data,     // with room for metadata behind it

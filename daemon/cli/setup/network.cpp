@@ -2,6 +2,7 @@
 
 #include <arpa/inet.h>
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 
@@ -30,6 +31,28 @@ std::string network_text(int family, const void* address, unsigned length) {
     return fmt::format("{}/{}", text_of_address(family, bytes.data()), length);
 }
 
+// The kernel adds a route for the network of each address, unless it is that of one host.
+std::string warning_about_length(const service_network& wanted) {
+    const auto address = settings::ip_address::from_text(wanted.address);
+    std::string found;
+    for (const services::local_address& each :
+         services::local_addresses().value_or(std::vector<services::local_address>{})) {
+        const unsigned common = std::min(each.prefix, wanted.length);
+        if (!address || wanted.length == address->bits() || each.prefix == address->bits() ||
+            each.label.substr(0, each.label.find(':')) != wanted.interface ||
+            each.address.first(common) != address->first(common)) {
+            continue;
+        }
+        if (each.prefix == wanted.length) {
+            return {};
+        }
+        found = fmt::format("The network of {0} has the length {1}, so {2}/{3} would change the "
+                            "routes of the node; you may mean {2}/{1}",
+                            wanted.interface, each.prefix, wanted.address, wanted.length);
+    }
+    return found;
+}
+
 } // namespace
 
 result<service_network> network_of(const std::string& address, const std::string& interface) {
@@ -53,6 +76,7 @@ result<service_network> network_of(const std::string& address, const std::string
         return fail("no interface of this node is in " + made.network, address,
                     "correct the address, or give --interface");
     }
+    made.warning = warning_about_length(made);
     return made;
 }
 

@@ -12,6 +12,7 @@ struct service_network {
     unsigned length = 0;
     std::string network; // "192.0.2.0/24"
     std::string interface;
+    std::string warning; // empty unless the interface has that network with another length
 };
 
 // `address`: "192.0.2.10/24". Without `interface`, it takes the one with an address in that
