@@ -199,6 +199,11 @@ private:
         for (const services::service_step& each : plan_.service.steps) {
             made.limit_s += static_cast<std::uint32_t>(each.start_limit.count());
         }
+        for (const auto& [path, access] : task_.access) {
+            if (access.mode == 0600) {
+                made.private_files.push_back(path);
+            }
+        }
         return made;
     }
 

@@ -1,4 +1,5 @@
 #include "daemon/cli/lockstep_setup/add_server.hpp"
+#include "daemon/config/secrets.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -258,7 +259,7 @@ std::string failure_of(const recipe::health_check& check) {
     program shell = shell_program("cd / && exec 2>&1 && " + check.command);
     shell.limit = check.limit;
     const finished_program done = run_to_end(shell);
-    std::string said = printable_line(cut_at_word(done.output, 500));
+    std::string said = printable_line(cut_at_word(settings::mask_command(done.output).text, 500));
     said.erase(said.find_last_not_of(' ') + 1);
     return done.good() ? "" : done.end.text() + (said.empty() ? "" : ": " + said);
 }

@@ -212,6 +212,8 @@ def what_would_fail_later_is_refused_by_the_plan(site):
              "user.service would stop together with the service"),
             (site.alpha, "touch /run/ill", "rm /run/ill", "notes.conf:7: notes.service runs, but fails the health check"),
             (site.alpha, "fallocate -l 40M /var/lib/notes/big", "rm /var/lib/notes/big", "do not fit a resource of 32 MiB"),
+            (site.alpha, "mkdir /var/lib/notes/many; cd /var/lib/notes/many; seq 9000 | xargs touch", "rm -r /var/lib/notes/many",
+             "but a new ext4 of 32 MiB has inodes for"),
             (site.alpha, "mkfs.ext2 -q /dev/notes 16M", "blkdiscard -fz /dev/notes", "it holds ext2"),
             (site.beta, "mount -t tmpfs none /var/lib/notes", "umount /var/lib/notes", "/var/lib/notes is a mount point")):
         node.shell(cause)
@@ -219,6 +221,22 @@ def what_would_fail_later_is_refused_by_the_plan(site):
             plan_is_refused(site, "notes", "notes", saying)
         finally:
             node.shell(remedy)
+
+
+def the_plan_warns_of_another_length_than_the_networks(site):
+    for length in 8, 24, 32:
+        said = site.alpha.run("lockstep", "add", "notes", "--recipe", "notes", "--disk", "/dev/notes", "--interface", "eth0",
+                              "--address", f"{ADDRESSES['notes']}/{length}", "--dry-run", seconds=120)
+        same(f"you may mean {ADDRESSES['notes']}/24" in said, length == 8)
+
+
+def a_failed_start_names_the_files_that_a_guess_has_closed(site):
+    site.alpha.write("/tmp/reader", 'file /etc/one.conf "token_lifetime = 3600"; file /etc/two.conf "password = x";\n' + NOTES.replace(
+        "    address", """    command reader { start "runuser -u nobody cat /etc/one.conf /etc/two.conf"; stop "true"; monitor "false"; restarts 0; }
+    address"""))
+    done = try_add(site, "notes", "/tmp/reader", "--yes")
+    ended(done, 1, "only root can read /etc/two.conf (mode 0600", "'group'", "The change was put back")
+    expect("one.conf: Permission denied" not in done.stdout, done.stdout)
 
 
 def files_that_just_miss_the_file_system_leave_the_service_running(site):
@@ -257,7 +275,8 @@ def a_copy_that_has_served_is_neither_replaced_nor_used_unasked(site):
 def add_fails_if_nothing_listens_at_the_service_address(site):
     remove_services(site)
     site.alpha.write("/etc/notes.address", "127.0.0.1")
-    ended(try_add(site, "notes", "notes", "--yes", "--use-copy", "--keep"), 1, "runs on alpha, but it is not safe", ADDRESSES["notes"])
+    ended(try_add(site, "notes", "notes", "--yes", "--use-copy", "--keep"), 1, "runs on alpha, but it is not safe", ADDRESSES["notes"],
+          "'unchecked-addresses @address@;' into the services of the recipe")
     site.alpha.write("/etc/notes.address", "")
 
 
@@ -293,6 +312,8 @@ GROUPS = {
                   pacemaker_finds_the_rows_after_a_power_loss],
     "own": [a_slip_in_a_recipe_is_refused_with_its_line,
             what_would_fail_later_is_refused_by_the_plan,
+            the_plan_warns_of_another_length_than_the_networks,
+            a_failed_start_names_the_files_that_a_guess_has_closed,
             files_that_just_miss_the_file_system_leave_the_service_running,
             a_repeated_add_serves_what_the_old_server_has_stored_meanwhile,
             a_copy_that_has_served_is_neither_replaced_nor_used_unasked,

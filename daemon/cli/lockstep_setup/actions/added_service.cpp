@@ -4,6 +4,7 @@
 #include <set>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/cli/lockstep_setup/actions/node_actions.hpp"
@@ -30,6 +31,7 @@ public:
                            return std::string(node.empty() ? "the service" : "");
                        });
                    })
+            .map_error([this](const error& why) { return with_private_files(why); })
             .and_then([this] {
                 return with_.await(examined_within, [this](const status::cluster_status& cluster) {
                     return examination(cluster);
@@ -42,6 +44,18 @@ private:
     static constexpr std::chrono::seconds examined_within{120};
 
     bool is_pacemakers() const { return !what_.primitives.empty(); }
+
+    // The mode may rest on a guess, of which the recipe's author does not know.
+    error with_private_files(error why) const {
+        if (!what_.private_files.empty()) {
+            why.remedy += fmt::format(
+                "{}only root can read {} (mode 0600, the default for a file that seems to hold a "
+                "secret); if the service runs as another user, give that file a 'group' or a "
+                "'mode' in the recipe",
+                why.remedy.empty() ? "" : "; ", fmt::join(what_.private_files, ", "));
+        }
+        return why;
+    }
 
     // Empty: it does not run yet.
     result<std::string> place(const status::cluster_status& cluster) const {
@@ -119,7 +133,11 @@ private:
             if (each.resource == what_.resource && !each.kind.empty()) {
                 return fail(fmt::format("{} runs on {}, but it is not safe: {}", what_.resource,
                                         node_, each.text),
-                            {}, each.remedy);
+                            {},
+                            each.kind == "no-listener"
+                                ? "let the server listen at all addresses; if it only sends, write "
+                                  "'unchecked-addresses @address@;' into the services of the recipe"
+                                : each.remedy);
             }
         }
         return succeed();

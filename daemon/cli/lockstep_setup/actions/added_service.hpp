@@ -32,9 +32,10 @@ struct await_added_service {
     std::vector<std::string> primitives{}; // under Pacemaker
     std::vector<health_check> checks{};    // their failures are shown during a long wait
     std::uint32_t limit_s = 0;
+    std::vector<std::string> private_files{}; // of the recipe, which only root can read
 
     result<> run(driver& with) const;
-    LOCKSTEP_FIELDS(await_added_service, resource, primitives, checks, limit_s)
+    LOCKSTEP_FIELDS(await_added_service, resource, primitives, checks, limit_s, private_files)
 };
 
 // A command of the statement `hand-over`.
