@@ -7,6 +7,7 @@
 
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/base/process/shell.hpp"
+#include "daemon/config/secrets.hpp"
 #include "daemon/services/facts/process_facts.hpp"
 #include "daemon/services/facts/unit_family.hpp"
 #include "daemon/services/mounts/processes.hpp"
@@ -62,7 +63,8 @@ daemon::program data_paths_program(const std::string& command,
 
 result<data_report> data_report_in(const daemon::child_end& end, std::string_view printed) {
     if (end.exit_code != 0) {
-        return fail(fmt::format("the command of data-paths has failed: {}", end.text()));
+        return fail(fmt::format("the command of data-paths has failed: {}",
+                                settings::mask_command(end.text()).text));
     }
     return parse_data_report(printed);
 }
