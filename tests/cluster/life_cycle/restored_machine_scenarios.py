@@ -71,6 +71,8 @@ def add_service(site):
 def setup_reports_no_stranger(site):
     setup = Lines(site.alpha.command(*SETUP))
     lines = {node: invitation_for(node, setup) for node in (site.beta, site.gamma)}
+    address, port, _ = lines[site.beta][-1].split("/")
+    site.gamma.shell(f": </dev/tcp/{address}/{port}")  # as a daemon's probe does; whether one comes depends on timing
     site.on(list(lines), lambda node: node.run(*lines[node], seconds=180))
     said = ends_well(setup)
     site.on(site.nodes, lambda node: node.shell(FEWER_TOKENS))
