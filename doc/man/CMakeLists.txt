@@ -43,7 +43,7 @@ also_named(lockstep.8 lockstep-compose.8 lockstep-guest.8 lockstep-compose@.serv
 also_named(drbddisk.8 drbd.sh.8)
 also_named(lockstep-exporter.8 check_drbd.8 lockstep-exporter.service.8)
 also_named(drbdlinks.8 drbdlinks.conf.5 ocf_lockstep_drbdlinks.7 ocf_tummy_drbdlinks.7)
-also_named(ocf_lockstep_service.7 ocf_lockstep_tickle.7)
+also_named(ocf_lockstep_service.7 ocf_lockstep_tickle.7 lockstep-connections.8)
 also_named(ocf_lockstep_drbd.7 ocf_linbit_drbd.7)
 also_named(lockstep.8 lockstep-rehearse.8 lockstep-snapshot.8 lockstep-divergence.8 lockstep-takeover.8 lockstep-scrub.8 lockstep-scrub.service.8 lockstep-scrub.timer.8)
 also_named(lockstep.8 lockstep-setup.8 lockstep-notify.8 notify.sh.8 notify-split-brain.sh.8
