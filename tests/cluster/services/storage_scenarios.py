@@ -58,8 +58,9 @@ def another_resource_and_a_network_file_system_count_only_if_they_follow():
 
         it.alpha.shell(MOUNT)
         declare(it, held="/var/filer/file")
-        says(it, "Not safe: on beta", "filer:/export is not mounted at /var/filer")
-        it.beta.shell(MOUNT)
+        says(it, "Not safe", "filer:/export is not mounted at /var/filer")
+        for node in it.beta, it.gamma:
+            node.shell(MOUNT)
         says(it, "runs on alpha. Safe: ")
 
 
