@@ -105,6 +105,10 @@ std::vector<health_check> health_checks(const recipe& what) {
 }
 
 std::vector<service_step> without_checks(std::vector<service_step> steps) {
+    std::erase_if(steps, [](const service_step& each) {
+        const auto* const agent = std::get_if<services::agent_step>(&each.what);
+        return agent != nullptr && agent->provider == "lockstep" && agent->type == "tickle";
+    });
     for (service_step& step : steps) {
         if (!service_parameter(step, "check").empty()) {
             std::erase_if(

@@ -24,6 +24,7 @@ struct health_check {
 
 // Those of the steps `ocf lockstep:service`.
 std::vector<health_check> health_checks(const recipe& what);
+// Also without what only helps clients to reconnect, which a later recipe may have gained.
 std::vector<services::service_step> without_checks(std::vector<services::service_step> steps);
 
 } // namespace lockstep::recipe

@@ -10,6 +10,7 @@ from harness import TREE
 from harness.checks import ended, expect, has, same, until
 from harness.commands import run as run_here
 from harness.containers import container_site
+from harness.corosync import Lines
 from harness.nodes import NETWORK
 from harness.runner import main, run_scenarios
 
@@ -52,6 +53,7 @@ NEEDS = [
     ("the directory /etc/shop-keys is missing or empty", "rm /etc/shop-keys/key", "mkdir -p /etc/shop-keys; echo a >/etc/shop-keys/key"),
     ("there is no file /opt/shop/secrets.env", "rm /opt/shop/secrets.env", "mkdir -p /opt/shop; echo A=b >/opt/shop/secrets.env"),
 ]
+WAITING_CLIENT = "import socket, sys; link = socket.create_connection((sys.argv[1], 7000)); print(link.getsockname()[1]); link.recv(1)"
 NUMBERS = itertools.count(1)
 
 
@@ -136,11 +138,15 @@ def a_running_project_moves_with_all_its_data(site):
     ended(site.try_add(site.primary_of("shop"), *ADD), 0, "has its service already")
 
 
-def a_node_that_has_lost_power_starts_no_container(site):
+def a_failover_resets_waiting_clients_and_the_lost_node_starts_no_container(site):
     site.until_safe("shop")
     lost = site.primary_of("shop")
+    waiting = Lines(["ip", "netns", "exec", site.cluster.hub, "python3", "-ISuc", WAITING_CLIENT, site.address])
+    port = waiting.next(30)
+    until(lambda: f"{NETWORK}.1:{port}" in lost.shell("sync /srv/shop/conn*; cat /srv/shop/conn*"), "the connection is noted")
     with site.without_power(lost):
         has_all_records(site)
+        waiting.wait(lambda line: "ConnectionResetError" in line, 60)
     lost.wait_for_boot()
     same(site.containers(lost), [])
     site.until_verdict("shop", "Not safe: .*there is no file /dev/scanner")
@@ -242,7 +248,8 @@ def run():
     with container_site(f"compose-{sys.argv[2]}", sys.argv[1], sys.argv[2], ["shop", "wiki", "old"]) as site:
         failed = run_scenarios([
             what_cannot_move_is_refused_while_the_project_runs_on, a_failed_add_brings_the_project_back_with_its_volumes,
-            a_running_project_moves_with_all_its_data, a_node_that_has_lost_power_starts_no_container,
+            a_running_project_moves_with_all_its_data,
+            a_failover_resets_waiting_clients_and_the_lost_node_starts_no_container,
             the_standby_needs_all_that_the_project_takes_from_its_node, a_container_that_ends_is_started_again_alone,
             a_dead_port_or_a_missing_container_is_a_failure, a_container_with_data_in_its_layer_is_not_safe_and_stays,
             a_project_that_is_down_may_have_the_name_of_another, a_project_of_0_4_0_gets_the_true_verdict_and_keeps_its_volume,
