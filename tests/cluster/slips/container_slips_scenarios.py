@@ -16,7 +16,7 @@ from harness.containers import GUEST, container_site
 from harness.runner import main, run_scenarios
 
 from course import Course
-from projects import IMAGES, SHAPES
+from projects import IMAGES, PORTS, SHAPES
 
 PROJECT = "/opt/sites/r0"
 DISKS = "/var/lib/libvirt/images"
@@ -37,6 +37,9 @@ class Project:
         for image, volume in IMAGES.items():
             if f"localhost/{image}" in json.dumps(self.definition):
                 site.import_image(image, volume)
+        app = self.definition["services"]["app"]
+        if site.engine == "podman" and app.pop("network_mode", None):  # podman-compose 1.0.3 cannot create such a container
+            app["ports"], app["environment"]["PEERS"] = PORTS, "search:7000"
         if site.is_ipv6 and site.engine == "podman":  # it publishes a port in IPv6 only from such a network
             site.on(site.servers, lambda node: node.run("podman", "network", "create", "--ipv6", "six"))
             self.join(self.definition, "six")
