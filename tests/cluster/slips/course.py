@@ -71,7 +71,8 @@ class Course:
 
     def lies_outside(self, path):
         """It must be the real place, and not a link that leads there."""
-        return self.primary.run("realpath", "--canonicalize-existing", path) == f"{path}\n" and not path.startswith("/srv/r0/")
+        devices = [self.primary.run("stat", "--format=%d", each) for each in (path, "/srv/r0")]
+        return self.primary.run("realpath", "--canonicalize-existing", path) == f"{path}\n" and devices[0] != devices[1]
 
     def current_standbys(self):
         return [each for each in peer_devices(self.primary).values()
