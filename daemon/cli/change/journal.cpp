@@ -8,7 +8,27 @@
 
 namespace lockstep::change {
 
-NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(action, name, arguments, text, runs, nodes, absent)
+NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(precondition, name, arguments)
+
+static void to_json(nlohmann::json& into, const action& it) {
+    into = {{"name", it.name}, {"arguments", it.arguments}, {"text", it.text},
+            {"runs", it.runs}, {"nodes", it.nodes},         {"absent", it.absent}};
+    if (!it.condition.name.empty()) {
+        into["condition"] = it.condition;
+    }
+}
+
+// The journals of release 0.4.0 have no conditions.
+static void from_json(const nlohmann::json& from, action& into) {
+    from.at("name").get_to(into.name);
+    from.at("arguments").get_to(into.arguments);
+    from.at("text").get_to(into.text);
+    from.at("runs").get_to(into.runs);
+    from.at("nodes").get_to(into.nodes);
+    from.at("absent").get_to(into.absent);
+    into.condition = from.value("condition", precondition{});
+}
+
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(step, forward, inverse, is_final)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(revision, term, count)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(journal, at, id, command, driver, now, steps, position,

@@ -26,6 +26,15 @@ enum class if_offline : std::uint8_t {
     skipped,
 };
 
+// An action of the driver that must succeed just before each attempt of another action. An earlier
+// step cannot stand in for it, because the change may pause between two steps for any time.
+struct precondition {
+    std::string name{}; // empty: there is none
+    std::string arguments{};
+
+    bool operator==(const precondition&) const = default;
+};
+
 // Invariant: an action may be interrupted anywhere, and repeated. An inverse also works if its
 // action was only begun.
 struct action {
@@ -35,6 +44,7 @@ struct action {
     place runs = place::driver;
     std::vector<std::string> nodes{};
     if_offline absent = if_offline::needed;
+    precondition condition{}; // a deferred run has none
 
     bool operator==(const action&) const = default;
 };

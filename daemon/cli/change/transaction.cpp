@@ -77,8 +77,9 @@ private:
             return {};
         }
         std::erase_if(next.nodes, [this](const auto& each) { return !online_.contains(each); });
-        result<> done =
-            offline.empty() || !next.nodes.empty() ? site_.perform(next, it_) : result<>{};
+        result<> done = check_condition(next).and_then([&] {
+            return offline.empty() || !next.nodes.empty() ? site_.perform(next, it_) : result<>{};
+        });
         if (done) {
             defer(next, offline);
             complete_action();
@@ -99,6 +100,12 @@ private:
         return {};
     }
 
+    result<> check_condition(const action& of) {
+        return of.condition.name.empty()
+                   ? result<>{}
+                   : site_.perform({of.condition.name, of.condition.arguments, of.text}, it_);
+    }
+
     std::vector<std::string> offline_among(std::vector<std::string> nodes) const {
         std::erase_if(nodes, [this](const std::string& each) { return online_.contains(each); });
         return nodes;
@@ -108,6 +115,7 @@ private:
         for (const std::string& each :
              what.absent == if_offline::deferred ? offline : std::vector<std::string>{}) {
             what.nodes = {each};
+            what.condition = {};
             it_.deferred.push_back(what);
         }
     }

@@ -101,6 +101,23 @@ void after_a_final_step_a_failure_waits_for_the_administrator(void**) {
     assert_string_equal(it.done.c_str(), "Set 0;Set 1;Set 2;Set 2;");
 }
 
+void a_condition_is_checked_again_by_the_next_driver(void**) {
+    cluster it;
+    std::vector<step> steps = marking_steps(1);
+    steps[0].is_final = true;
+    steps[0].forward.condition = {"set", "checked"};
+    it.calls_to_death = 2; // after the first store and the condition
+    assert_false(it.begin(steps).has_value());
+    assert_true(it.marks == std::set<std::string>{"checked"});
+    it.marks.clear();
+    it.failing = "Set 0"; // the condition has the text of its action
+    assert_true(it.go_on().has_value() && it.stored.is_open());
+    assert_true(it.marks == std::set<std::string>{"checked"});
+    it.failing.clear();
+    assert_true(it.go_on().has_value() && it.stored.now == phase::finished);
+    assert_true(it.marks.contains("0"));
+}
+
 void an_offline_node_is_needed_or_catches_up(void**) {
     cluster it;
     std::vector<step> steps = marking_steps(2);
@@ -165,6 +182,7 @@ int main() {
         cmocka_unit_test(a_failed_step_is_undone_with_those_before_it),
         cmocka_unit_test(the_others_learn_of_a_failure_that_the_driver_cannot_store),
         cmocka_unit_test(after_a_final_step_a_failure_waits_for_the_administrator),
+        cmocka_unit_test(a_condition_is_checked_again_by_the_next_driver),
         cmocka_unit_test(an_offline_node_is_needed_or_catches_up),
         cmocka_unit_test(an_action_of_one_node_is_handed_to_it),
         cmocka_unit_test(a_driver_that_has_missed_a_revision_does_nothing),

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "daemon/cli/lockstep_setup/actions/node_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/resource_actions.hpp"
@@ -92,6 +93,41 @@ result<> await_replicas::run(driver& with) const {
             return done;
         }
     }
+}
+
+// A failover may have brought the service back, and a node may be lost during the move.
+result<> await_remaining::run(driver& with) const {
+    const await_replicas in_sync{resource, nodes, purpose::patient};
+    return in_sync.run(with)
+        .and_then([&] {
+            return move_primary{resource, nodes}.run(with).map_error([](error why) {
+                why.code = why.code == 0 ? change::code_not_yet : why.code;
+                return why;
+            });
+        })
+        .and_then([&] { return in_sync.run(with); });
+}
+
+result<> check_earlier_copy::run(driver& with) const {
+    return with.cluster().and_then([this](const status::cluster_status& cluster) -> result<> {
+        node_list holders;
+        const auto* const known = cluster.find(resource);
+        for (const auto& each : known != nullptr ? known->replicas : decltype(known->replicas){}) {
+            if (each.is_up_to_date && std::ranges::count(added, each.node) == 0) {
+                return {};
+            }
+            if (each.is_up_to_date) {
+                holders.push_back(each.node);
+            }
+        }
+        return holders.empty()
+                   ? result<>{}
+                   : fail(fmt::format("the only current copy of {} is on the new disk of {}",
+                                      resource, fmt::join(holders, " and ")),
+                          {},
+                          "bring an earlier replica back, or keep it by lockstep change --abandon",
+                          change::code_not_yet);
+    });
 }
 
 result<> convert_metadata::run(driver& with) const {

@@ -25,6 +25,26 @@ struct await_replicas {
     LOCKSTEP_FIELDS(await_replicas, resource, nodes, kind)
 };
 
+// The condition of the removal of disks: those that remain are in sync, and one has the Primary.
+struct await_remaining {
+    static constexpr const char* name = "await-remaining";
+    std::string resource{};
+    node_list nodes{};
+
+    result<> run(driver& with) const;
+    LOCKSTEP_FIELDS(await_remaining, resource, nodes)
+};
+
+// The condition of the withdrawal of new disks: they do not hold the only current copy.
+struct check_earlier_copy {
+    static constexpr const char* name = "check-earlier-copy";
+    std::string resource{};
+    node_list added{};
+
+    result<> run(driver& with) const;
+    LOCKSTEP_FIELDS(check_earlier_copy, resource, added)
+};
+
 // Gives the metadata of one node more bitmap slots, for which its engine must be down. The
 // Primary's I/O is suspended meanwhile, so that this disk misses no write.
 struct convert_metadata {

@@ -399,6 +399,7 @@ private:
         const std::string added = fmt::to_string(fmt::join(added_, ", "));
         const std::uint64_t uuid = new_device_uuid();
         const start_replica start{name_};
+        const check_earlier_copy has_copy{name_, added_};
         // A pair that is put back stays a mesh, with its first new host as the tie-breaker.
         const bool keeps_one = !resource_.is_mesh();
         const node_list leaving(new_hosts_.begin() + (keeps_one ? 1 : 0), new_hosts_.end());
@@ -419,15 +420,19 @@ private:
                                 start_replica{name_, true}, if_offline::deferred)});
             made_.add({in_driver(applying + ", as a mesh with quorum; writes pause for a moment",
                                  become_mesh{name_, sources_, widen}, sources_),
-                       in_driver(fmt::format("Keep {} as a tie-breaker without a disk",
-                                             new_hosts_.front()),
-                                 become_mesh{name_, sources_, restore})});
+                       only_after(has_copy,
+                                  in_driver(fmt::format("Keep {} as a tie-breaker without a disk",
+                                                        new_hosts_.front()),
+                                            become_mesh{name_, sources_, restore}))});
         } else {
-            made_.add({in_driver(applying, widen), in_driver("Apply the earlier files", restore)});
+            made_.add({in_driver(applying, widen),
+                       only_after(has_copy, in_driver("Apply the earlier files", restore))});
         }
         made_.add({on_nodes(added_, fmt::format("Start {} on {}", name_, added), start),
-                   on_nodes(leaving, fmt::format("Stop {} on {}", name_, fmt::join(leaving, ", ")),
-                            drop_replica{name_}, if_offline::deferred)});
+                   only_after(has_copy, on_nodes(leaving,
+                                                 fmt::format("Stop {} on {}", name_,
+                                                             fmt::join(leaving, ", ")),
+                                                 drop_replica{name_}, if_offline::deferred))});
         made_.add(
             {in_driver(fmt::format("Wait for the sync of {}", added),
                        await_replicas{name_, added_, await_replicas::purpose::new_replicas}),
@@ -454,18 +459,20 @@ private:
                       removed)
                 : fmt::format("Make sure that the service does not run on {}", removed),
             move_primary{name_, wanted_})});
+        const await_services running = await_service_of();
+        made_.add(change::step{running.forward()});
         made_.add(change::step{
             in_driver(fmt::format("Make sure that {} are in sync", fmt::join(wanted_, ", ")),
                       await_replicas{name_, wanted_})});
-        made_.add(change::step{in_driver("Wait for the services", await_service_of())});
-        made_.add({on_nodes(gone, fmt::format("Stop {} on {}", name_, fmt::join(gone, ", ")),
-                            drop_replica{name_}, change::if_offline::deferred),
-                   {},
-                   true});
-        made_.add({in_driver(fmt::format("Apply {} without a disk on {}", name_, removed),
-                             edit_files::between(widened_, final_)),
-                   {},
-                   true});
+        for (const change::action& each :
+             {on_nodes(gone, fmt::format("Stop {} on {}", name_, fmt::join(gone, ", ")),
+                       drop_replica{name_}, change::if_offline::deferred),
+              in_driver(fmt::format("Apply {} without a disk on {}", name_, removed),
+                        edit_files::between(widened_, final_))}) {
+            made_.add({only_after(await_remaining{name_, wanted_}, each), {}, true});
+        }
+        // A change that stayed open here would refuse the commands that repair the service.
+        made_.add(change::step{running.inverse()});
         made_.notes.push_back(fmt::format("The disks of {} keep their data.", removed));
     }
 

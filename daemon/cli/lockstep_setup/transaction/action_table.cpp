@@ -58,7 +58,8 @@ using driver_actions =
           copy_in_early, copy_in_rest, release_copy, copy_back, await_added_service,
           load_into_pacemaker, copy_out_early, copy_out_rest, return_local_copy, reload_corosync,
           start_local_service, stop_local_service, await_restart, admit_node, await_node,
-          certify_cluster, await_device, hide_local_files, run_recipe_command>;
+          certify_cluster, await_device, hide_local_files, run_recipe_command, await_remaining,
+          check_earlier_copy>;
 using node_actions =
     table<run_commands, put_files, unprepare_node, remove_service_files, enlarge_disks,
           create_metadata, drop_replica, add_bitmap_slots, grow_file_systems, mark_shutdown,

@@ -37,6 +37,14 @@ change::action on_nodes(const node_list& nodes, std::string text, const Action& 
                                           change::place::nodes, nodes,           absent};
 }
 
+template <class Condition>
+change::action only_after(const Condition& condition, change::action what) {
+    if (!what.name.empty()) {
+        what.condition = {Condition::name, json_text(condition)};
+    }
+    return what;
+}
+
 result<> run_in_driver(const change::action& what, driver& with);
 // It returns the reply. A node that is about to join answers only queries.
 std::string run_call_here(const node_call& what, const apply_here_options& how,
