@@ -37,4 +37,19 @@ std::string quorum_cost_of_departure(const cluster_status& cluster, const std::s
     return {};
 }
 
+result<> check_majority_without(const cluster_status& cluster, const std::string& node) {
+    using voter = cluster_status::voter;
+    const auto lost = std::ranges::find(cluster.voters, node, &voter::name);
+    if (lost == cluster.voters.end() || lost->is_dispensable == voter::dispensable::yes ||
+        (lost->is_dispensable == voter::dispensable::if_fenced && lost->can_be_fenced)) {
+        return {};
+    }
+    return fail(fmt::format("without {} no majority would be left", node), {},
+                !std::ranges::all_of(cluster.voters, &voter::here) ? "start the offline nodes first"
+                : !cluster.quorum_device.empty()                   ? cluster.quorum_device
+                : cluster.voters.size() == 2
+                    ? "add a quorum device or fencing, or accept an outage by --force"
+                    : "add a voting node, or fencing");
+}
+
 } // namespace lockstep::status

@@ -1,4 +1,4 @@
-// Whether a node can be taken down without the loss of an engine's quorum. Pure.
+// Whether a node can be taken down without the loss of a majority or a quorum. Pure.
 //
 // A distant copy has a vote in the engines' quorum, but none among the daemons. While it is away,
 // the cluster keeps its majority and moves the services, and only then do they freeze.
@@ -14,5 +14,8 @@ namespace lockstep::status {
 // Pacemaker's resources do not count, because it fences a node on which a stop fails.
 std::string quorum_cost_of_departure(const cluster_status& cluster, const std::string& node,
                                      const std::string& resource = {});
+
+// It fails if the other daemons could not decide without that node, which would stop the services.
+result<> check_majority_without(const cluster_status& cluster, const std::string& node);
 
 } // namespace lockstep::status

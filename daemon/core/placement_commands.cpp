@@ -91,6 +91,22 @@ bool placement_commands::has_arrived(const std::string& resource, node_id node) 
            reports.at(node).primary;
 }
 
+// A target that has failed gives the resource up, so the rest of the move would never arrive.
+pending_requests::reason placement_commands::failure_on(node_id node, const std::string& resource) {
+    const auto pause = [this, node, resource] {
+        const auto& reports = node_.reports.of(resource);
+        return reports.contains(node) ? reports.at(node).pause : 0;
+    };
+    return [this, node, resource, pause, before = pause()] {
+        return pause() == 0 || pause() == before
+                   ? std::string()
+                   : fmt::format("the move of {} has failed: on {}, {}\n  -> lockstep status shows "
+                                 "where it runs",
+                                 resource, node_.cluster.name_of(node),
+                                 node_.reports.of(resource).at(node).trouble.text());
+    };
+}
+
 // Once a move is in the record, somebody else may want the resource elsewhere. It is therefore
 // not proposed again.
 void placement_commands::move(client_number who, const std::map<std::string, node_id>& moves,
@@ -99,6 +115,11 @@ void placement_commands::move(client_number who, const std::map<std::string, nod
     for (const auto& [resource, node] : moves) {
         if (const auto from = node_.arbiter.book().state().resources.at(resource).primary) {
             cancellations.push_back(cancelled_moves_on(*from, resource));
+        }
+    }
+    for (const planned_change& each : changes) {
+        if (each.to) {
+            cancellations.push_back(failure_on(*each.to, each.resource));
         }
     }
     const auto done = [this, changes = std::move(changes)] {

@@ -39,6 +39,7 @@ private:
               std::vector<planned_change> changes);
     void leave(std::optional<client_number> who, departure how);
     bool has_arrived(const std::string& resource, node_id node) const;
+    pending_requests::reason failure_on(node_id node, const std::string& resource);
     node_namer namer() const;
     bool can_order(client_number who, node_id node); // it refuses the request if not
     // Covers all resources if the name is empty. A cancellation that is older than this call is

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include <fmt/format.h>
+
 #include "daemon/resource/resource_report.hpp"
 
 namespace lockstep::daemon {
@@ -172,6 +174,11 @@ std::string quorum_device_problem(const node_core& core) {
     std::string problem = corosync::why_device_is_ignored(cluster);
     if (problem.empty() && !cluster.quorum.device.empty() && !device.may_take_vote() &&
         !device.has_vote() && !core.book().is_sole_voter()) {
+        for (const auto& [node, what] : core.health().faults()) {
+            if (what.part == "quorum-device" && what.level != supervision::severity::recovered) {
+                return fmt::format("On {}, {}. {}", cluster.name_of(node), what.text, what.remedy);
+            }
+        }
         problem = "The quorum device " + cluster.quorum.device_host +
                   " counts only if both nodes are connected to it, and run lockstepd 0.3.0 or "
                   "later: see corosync-qdevice-tool -s on each";

@@ -10,6 +10,7 @@
 #include <fmt/ranges.h>
 
 #include "daemon/base/log/log.hpp"
+#include "daemon/cluster/corosync/device_connection.hpp"
 
 namespace lockstep::daemon {
 
@@ -25,6 +26,16 @@ constexpr std::size_t resources_reported_per_round = 100;
 constexpr arbiter::instant unreachable_after = 4 * tick_interval;
 // A corosync that starts has its port for some seconds before it is a member.
 constexpr arbiter::instant unreachable_after_answer = 10 * supervision::second;
+
+supervision::fault lost_device(const std::string& host) {
+    const bool is_local = corosync::is_device_client_down();
+    return {"quorum-device", "",
+            fmt::format("the quorum device {} is not connected{}", host,
+                        is_local ? ", because corosync-qdevice does not run" : ""),
+            is_local ? "Run systemctl start corosync-qdevice there"
+                     : "Run corosync-qdevice-tool -s there, and check corosync-qnetd on that host",
+            supervision::severity::degraded};
+}
 
 // A verify has a progress too, but all its disks are UpToDate.
 std::optional<unsigned> resync_percent(const control::snapshot& resource) {
@@ -220,11 +231,7 @@ void node_probes::examine_node() {
     std::ranges::copy(links_.poll(env_.cluster, in_corosync()), std::back_inserter(node_faults_));
     if (!env_.cluster.quorum.device.empty() && !reaches_device_ &&
         ticks_ * tick_interval > 5 * supervision::second) {
-        node_faults_.push_back(
-            {"quorum-device", "",
-             fmt::format("the quorum device {} is not connected", env_.cluster.quorum.device_host),
-             "Run corosync-qdevice-tool -s there, and check corosync-qnetd on that host",
-             supervision::severity::degraded});
+        node_faults_.push_back(lost_device(env_.cluster.quorum.device_host));
     }
     for (const fencing::device_facts& each : use_.fencing.fencer().facts().devices) {
         if (each.is == decltype(each.is)::broken) {

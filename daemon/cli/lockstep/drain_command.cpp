@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <map>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -12,6 +13,8 @@
 #include "agent/daemon_client/client.hpp"
 #include "agent/status/cluster_status.hpp"
 #include "agent/status/departure.hpp"
+#include "agent/status/verdict.hpp"
+#include "daemon/base/process/printable.hpp"
 #include "daemon/cli/lockstep/move_commands.hpp"
 #include "kernel/base/program.hpp"
 
@@ -21,19 +24,32 @@ namespace {
 
 using status::cluster_status;
 
+// A node that has just started needs a moment for its probes, and for the quorum device.
+constexpr std::chrono::seconds verdict_awaited_for{60};
+constexpr std::chrono::seconds votes_awaited_for{5};
+
+std::map<std::string, status::verdict> verdicts_in(const cluster_status& cluster) {
+    return status::verdicts_of({cluster}, {}, {});
+}
+
 class node_drain {
 public:
     explicit node_drain(const drain_options& how) : how_(how) {}
 
     result<> run() {
-        return prepare().and_then([this] { return move_services(); }).and_then([this] {
-            return work().map_error([this](error why) {
-                why.remedy = fmt::format("{0} stays on standby: repeat the command, or run "
-                                         "lockstep online {0}",
-                                         node_);
-                return why;
-            });
-        });
+        return prepare()
+            .and_then([this] { return check_majority(); })
+            .and_then([this] { return move_services(); })
+            .and_then([this] {
+                return work().map_error([this](error why) {
+                    why.remedy += fmt::format("{1}{0} stays on standby: repeat the command, or run "
+                                              "lockstep online {0}",
+                                              node_, why.remedy.empty() ? "" : ". ");
+                    return why;
+                });
+            })
+            .and_then(
+                [this] { return how_.reboots && is_this_node_ ? result<>{} : await_verdicts(); });
     }
 
 private:
@@ -71,11 +87,13 @@ private:
             if (voter == all.voters.end() || !voter->here) {
                 return fail(node_ + " is not an online voting node", {}, "see lockstep status");
             }
-            if (voter->is_dispensable == cluster_status::voter::dispensable::no &&
-                all.voters.size() > 2) {
-                return fail(fmt::format("without {} no majority would be left", node_), {},
-                            "start the offline nodes first");
+            if (!is_this_node_ && !how_.command.empty()) {
+                return fail(fmt::format("--run would run the command on {}, which may get the "
+                                        "services of {}",
+                                        all.self, node_),
+                            {}, fmt::format("run lockstep drain --run on {}", node_));
             }
+            verdicts_before_ = verdicts_in(all);
             if (const std::string cost = status::quorum_cost_of_departure(all, node_);
                 !cost.empty() && !how_.is_forced) {
                 return fail(cost, {}, "bring the distant copy back first, or add --force");
@@ -96,45 +114,56 @@ private:
         });
     }
 
-    // The daemon answers a standby when the node is free. The services may still be starting.
+    // Two nodes without a third vote can be drained in no other way than by force.
+    result<> check_majority() const {
+        for (const auto end = std::chrono::steady_clock::now() + votes_awaited_for;;
+             std::this_thread::sleep_for(std::chrono::milliseconds(250))) {
+            result<> kept = cluster().and_then([this](const cluster_status& all) {
+                return how_.is_forced && all.voters.size() <= 2
+                           ? result<>{}
+                           : status::check_majority_without(all, node_);
+            });
+            if (kept || std::chrono::steady_clock::now() > end) {
+                return kept;
+            }
+        }
+    }
+
     result<> move_services() {
         request standby;
         standby.what = verb::node_standby;
         standby.node = node_;
         return await_second_copies(standby, std::nullopt)
             .and_then([this] { return cluster(); })
-            .and_then([&](const cluster_status& before) -> result<> {
-                for (const cluster_status::resource& each : before.resources) {
-                    if (each.last_record && each.last_record->primary == node_) {
-                        moved_.push_back(each.name);
-                    }
-                }
-                return refuse_if_stopping(standby);
+            .and_then([&](const cluster_status& before) {
+                return plan_moves(standby, before, refused_stops::all, how_.limit);
             })
-            .and_then([this] {
+            .and_then([this](const planned_moves& planned) {
                 say(fmt::format("Moving the services away from {}.", node_));
-                return order(verb::node_standby);
-            })
-            .map([this](const std::string&) {
-                await([this](const cluster_status& all) { return services_starting(all); });
+                return order(verb::node_standby).and_then([&](const std::string&) {
+                    return await_arrivals_or_return(node_, planned.arrivals, std::nullopt);
+                });
             });
-    }
-
-    static result<> refuse_if_stopping(const request& standby) {
-        return stopped_by(standby).and_then([](const std::string& stopped) -> result<> {
-            return stopped.empty() ? result<>{}
-                                   : fail(stopped, {},
-                                          "move or release that resource first, or stop it by "
-                                          "lockstep demote");
-        });
     }
 
     result<> work() {
         if (!how_.command.empty()) {
-            say("Running: " + how_.command);
+            if (auto kept = check_majority(); !kept) {
+                return kept;
+            }
+            say(fmt::format("Running on {}: {}", node_, how_.command));
             const auto child = start_program({.words = {"/bin/sh", "-c", how_.command}});
             if (!child || wait_for_program(*child) != 0) {
                 return fail(child ? "the command has failed" : child.error().text());
+            }
+        }
+        if (how_.reboots) {
+            // The command may have stopped corosync-qdevice, or restarted the daemon.
+            await([](const cluster_status& all) {
+                return std::string(all.majority ? "" : "a majority");
+            });
+            if (auto kept = check_majority(); !kept) {
+                return kept;
             }
         }
         if (how_.reboots && is_this_node_) {
@@ -150,9 +179,7 @@ private:
             });
         }
         await([this](const cluster_status& all) { return missing_replicas(all); });
-        return order(verb::node_online).map([this](const std::string&) {
-            say(fmt::format("{} is a replica again, and may run services.", node_));
-        });
+        return order(verb::node_online).map([](const std::string&) {});
     }
 
     result<> reboot_this_node() {
@@ -177,17 +204,48 @@ private:
         }
     }
 
-    std::string services_starting(const cluster_status& all) const {
-        for (const std::string& name : moved_) {
-            const auto* const resource = all.find(name);
-            if (resource != nullptr &&
-                std::ranges::none_of(resource->replicas, [](const cluster_status::replica& each) {
-                    return each.primary && (each.services == "running" || each.services == "none");
-                })) {
-                return fmt::format("{} to run on another node", name);
+    // A line for each resource whose verdict is worse than before.
+    std::string losses_in(const cluster_status& all) const {
+        std::string lines;
+        for (const auto& [name, now] : verdicts_in(all)) {
+            const auto before = verdicts_before_.find(name);
+            if (before != verdicts_before_.end() &&
+                (now.after_loss < before->second.after_loss ||
+                 (now.how == urgency::at_once && before->second.how != now.how))) {
+                lines += fmt::format("\n  {}: {}", name, now.sentence);
             }
         }
-        return {};
+        return lines;
+    }
+
+    result<> await_verdicts() {
+        const auto began = std::chrono::steady_clock::now();
+        for (;; std::this_thread::sleep_for(std::chrono::milliseconds(250))) {
+            const auto all = cluster();
+            const std::string losses = all ? losses_in(*all) : "\n  " + all.error().text();
+            if (losses.empty()) {
+                say(fmt::format("{} is a replica again, and may run services.", node_));
+                warn_of_unprotected(*all);
+                return {};
+            }
+            if (std::chrono::steady_clock::now() - began >
+                std::min(verdict_awaited_for, how_.limit)) {
+                return fail(fmt::format("{} is online again, but the cluster is less safe than "
+                                        "before:{}",
+                                        node_, losses),
+                            {}, "correct that before you drain the next node");
+            }
+            say("Waiting for the verdicts to be as good as before.");
+        }
+    }
+
+    static void warn_of_unprotected(const cluster_status& all) {
+        for (const auto& [name, now] : verdicts_in(all)) {
+            if (now.after_loss == status::takeover::not_promised && !now.problem.empty()) {
+                fmt::print(stderr, "lockstep: warning: {}: {}\n", name,
+                           printable_line(now.problem));
+            }
+        }
     }
 
     std::string missing_replicas(const cluster_status& all) const {
@@ -219,7 +277,7 @@ private:
     std::string node_;
     bool is_this_node_ = false;
     std::vector<std::pair<std::string, bool>> replicas_; // of that node, and whether it has a disk
-    std::vector<std::string> moved_;
+    std::map<std::string, status::verdict> verdicts_before_;
     std::string told_;
 };
 

@@ -1,5 +1,5 @@
 // `lockstep drain`: takes a node out of service for an upgrade or a reboot, and returns when it is
-// a replica again.
+// a replica again and each resource is as safe as before.
 #pragma once
 
 #include <chrono>
@@ -11,13 +11,14 @@ namespace lockstep::daemon {
 
 struct drain_options {
     std::string node;    // empty: this one
-    std::string command; // for the shell of this node
+    std::string command; // for the shell; only if this node is drained
     bool is_forced = false;
     bool reboots = false;
     std::chrono::seconds limit{}; // of each request; the waits for resyncs and the node have none
 };
 
-// After an error the node stays on standby, so that nothing starts on a half upgraded one.
+// If the command or the reboot fails, the node stays on standby, so that nothing starts on a half
+// upgraded one.
 result<> drain(const drain_options& how);
 
 } // namespace lockstep::daemon

@@ -13,10 +13,13 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "agent/daemon_client/client.hpp"
 #include "agent/status/cluster_status.hpp"
+#include "agent/status/service_progress.hpp"
 #include "daemon/base/process/printable.hpp"
+#include "daemon/cli/lockstep/arrival.hpp"
 #include "daemon/cli/lockstep/command_help.hpp"
 #include "daemon/cli/lockstep/drain_command.hpp"
 #include "daemon/cli/lockstep/handler_commands.hpp"
@@ -40,7 +43,8 @@ int complain(const std::string& text) {
 
 struct client_options {
     std::uint32_t wait_s = 30;
-    std::string shown; // the resource whose status is wanted
+    daemon::time_limit start_limit; // for the services, if --wait is given
+    std::string shown;              // the resource whose status is wanted
     bool as_json = false;
     bool is_dry_run = false;
     bool is_forced = false;
@@ -103,6 +107,34 @@ std::string outlook_for(const request& late, std::uint32_t waited_s) {
                                  late.node, waited_s);
 }
 
+std::string voting_nodes() {
+    std::vector<std::string> names;
+    const auto cluster = daemon::ask_for_status(explained_within);
+    for (const auto& each : cluster.value_or(status::cluster_status{}).voters) {
+        names.push_back(each.name);
+    }
+    return names.empty() ? "" : fmt::format(" The voting nodes are: {}.", fmt::join(names, ", "));
+}
+
+// What a request has done, if lockstepd answers it without a text.
+std::string confirmation_of(const request& what) {
+    switch (what.what) {
+    case verb::release:
+        return fmt::format("{} is neither on hold nor in maintenance now.\n", what.resource);
+    case verb::add_node:
+        return fmt::format("{} has a vote now.{}\n", what.node, voting_nodes());
+    case verb::remove_node:
+        return fmt::format("{} has no vote now; corosync.conf and drbd.conf are unchanged.{}\n",
+                           what.node, voting_nodes());
+    case verb::force_majority:
+        return fmt::format("The offline nodes have lost their votes.{}\nAll resources are on hold "
+                           "until lockstep release. When a node returns, run lockstep add-node.\n",
+                           voting_nodes());
+    default:
+        return {};
+    }
+}
+
 int run(const request& what, const client_options& how) {
     std::string why;
     std::string outlook;
@@ -132,6 +164,7 @@ int run(const request& what, const client_options& how) {
             daemon::idle_demotion_for_people(before, present_status(), what.resource).value_or(""));
     }
     if (said->text.empty()) {
+        fmt::print("{}", daemon::printable(confirmation_of(what)));
         return 0;
     }
     const auto text = text_of_answer(what, said->text, how);
@@ -156,6 +189,60 @@ result<> check_quorum(const request& move, const client_options& how) {
     return daemon::check_quorum_without(move.node);
 }
 
+bool is_on_standby(const status::cluster_status& cluster, const std::string& node) {
+    return std::ranges::any_of(
+        cluster.voters, [&node](const auto& each) { return each.name == node && each.standby; });
+}
+
+daemon::refused_stops stops_refused_by(const client_options& how) {
+    return how.is_forced ? daemon::refused_stops::none : daemon::refused_stops::of_services;
+}
+
+int move_and_await(const request& what, const client_options& how) {
+    const std::chrono::seconds limit(how.wait_s);
+    const auto before = daemon::ask_for_status(limit);
+    const auto planned = before.and_then([&](const status::cluster_status& cluster) {
+        return daemon::plan_moves(what, cluster, stops_refused_by(how), limit);
+    });
+    if (!planned) {
+        return complain(planned.error().text());
+    }
+    if (const int code = run(what, how); code != 0) {
+        return code;
+    }
+    for (const std::string& each : planned->stops) {
+        fmt::print(stderr, "lockstep: warning: {}\n", daemon::printable(each));
+    }
+    const bool may_return = (what.what == verb::standby || what.what == verb::node_standby) &&
+                            !how.is_forced && !is_on_standby(*before, planned->node);
+    return exit_code_of(may_return ? daemon::await_arrivals_or_return(
+                                         planned->node, planned->arrivals, how.start_limit)
+                                   : daemon::await_arrivals(planned->arrivals, how.start_limit));
+}
+
+// A restart also stops the running resources of the group, which start again after its answer.
+int start_and_await(const request& what, const client_options& how) {
+    const auto before = daemon::ask_for_status(std::chrono::seconds(how.wait_s));
+    if (!before) {
+        return complain(before.error().text());
+    }
+    if (const int code = run(what, how); code != 0) {
+        return code;
+    }
+    const auto* const named = before->find(what.resource);
+    std::vector<daemon::arrival> arrivals;
+    for (const status::cluster_status::resource& each : before->resources) {
+        const std::string node = status::serving_node(each);
+        if (&each == named) {
+            arrivals.push_back({each.name, {}, what.what == verb::promote ? before->self : node});
+        } else if (what.what == verb::restart && named != nullptr && !named->group.empty() &&
+                   each.group == named->group && !node.empty()) {
+            arrivals.push_back({each.name, {}, node});
+        }
+    }
+    return exit_code_of(daemon::await_arrivals(arrivals, how.start_limit));
+}
+
 // The wait for a resync and the move share one limit, of which a shutdown keeps half for the move.
 int run_move(const request& what, client_options how) {
     const std::chrono::seconds limit(how.wait_s);
@@ -168,7 +255,7 @@ int run_move(const request& what, client_options how) {
     }
     if (what.what == verb::rebalance) {
         const auto shown = daemon::print_preview(what, limit, daemon::preview_form::real);
-        return shown ? run(what, how) : exit_code_of(shown);
+        return shown ? move_and_await(what, how) : exit_code_of(shown);
     }
     const auto began = std::chrono::steady_clock::now();
     if (how.is_shutdown) {
@@ -187,14 +274,14 @@ int run_move(const request& what, client_options how) {
     how.wait_s = static_cast<std::uint32_t>(
         std::max(what.what == verb::leave ? limit - waited : limit, std::chrono::seconds(1))
             .count());
-    return run(what, how);
+    return what.what == verb::leave ? run(what, how) : move_and_await(what, how);
 }
 
 CLI::App* add_drain(CLI::App& program, daemon::drain_options& into) {
     CLI::App* const made = program.add_subcommand(
         "drain", "moves the services off a node, upgrades or reboots it, and waits for its resync");
     made->add_option("NODE", into.node, "by default this one");
-    made->add_option("--run", into.command, "shell command to run here once the node is free");
+    made->add_option("--run", into.command, "shell command to run once this node is free");
     made->add_flag("--force", into.is_forced, "also if the quorum needs the node");
     made->add_flag("--reboot", into.reboots, "then reboots that node");
     return made;
@@ -258,7 +345,7 @@ int main(int argc, char** argv) try {
     };
     const auto with_force = [&](CLI::App* to) {
         to->add_flag("--force", how.is_forced,
-                     "also if the node has the only good copy, or the quorum needs it");
+                     "also if a service stops, or the quorum needs the node");
         return with_dry_run(to);
     };
     with_json(command(verb::status, "shows the cluster as this node's daemon sees it"))
@@ -373,13 +460,18 @@ int main(int argc, char** argv) try {
     if (drain->parsed() || (!how.is_dry_run && stops_services(what.what))) {
         daemon::leave_replicated_directory();
     }
+    if (program.count("--wait") != 0) {
+        how.start_limit = std::chrono::seconds(how.wait_s);
+    }
     if (drain->parsed()) {
         // The stop of a service may take its whole stop-limit.
-        drained.limit = std::chrono::seconds(program.count("--wait") != 0 ? how.wait_s : 600);
+        drained.limit = how.start_limit.value_or(std::chrono::seconds(600));
         return exit_code_of(daemon::drain(drained));
     }
+    const bool starts_services = what.what == verb::restart || what.what == verb::promote;
     return handlers.is_given()  ? handlers.run()
            : is_move(what.what) ? run_move(what, how)
+           : starts_services    ? start_and_await(what, how)
                                 : run(what, how);
 } catch (const std::exception& problem) {
     std::fprintf(stderr, "lockstep: %s\n", problem.what());

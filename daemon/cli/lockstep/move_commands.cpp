@@ -13,6 +13,7 @@
 
 #include "agent/daemon_client/client.hpp"
 #include "agent/status/departure.hpp"
+#include "agent/status/service_progress.hpp"
 
 namespace lockstep::daemon {
 
@@ -25,15 +26,25 @@ using namespace std::chrono_literals;
 constexpr auto resync_seen_within = 3s;
 constexpr auto preview_interval = 250ms;
 
+struct previewed_move {
+    std::string resource;
+    std::string from;
+    std::string to;       // empty: it would stop
+    std::string obstacle; // why it would not run afterwards
+    std::string text;
+
+    bool would_run() const { return !to.empty() && obstacle.empty(); }
+};
+
 struct preview {
     std::string node;
     std::string refusal;
-    std::string first_stop;
     std::vector<std::string> changes;
     std::vector<std::string> stalled;        // resources with one good copy, and no resync
     std::vector<std::string> resyncing;      // the same with a resync: "r0 (12 %)"
     std::vector<std::string> real_changes{}; // in the present tense, if the daemon gives the values
     std::string for_programs{};
+    std::vector<previewed_move> moves{};
 
     bool has_second_copies() const { return stalled.empty() && resyncing.empty(); }
     bool lacks_target() const { return has_second_copies() && !refusal.empty(); }
@@ -52,8 +63,7 @@ result<preview> ask_for_preview(request move, std::chrono::seconds limit) {
     }
     try {
         const auto text = nlohmann::json::parse(said->text);
-        preview made{
-            text.at("node"), text.at("refusal"), text.at("first-stop"), text.at("changes"), {}, {}};
+        preview made{text.at("node"), text.at("refusal"), text.at("changes"), {}, {}};
         for (const auto& each : text.at("only-copies")) {
             const std::string name = each.at("resource");
             if (each.contains("resync-percent")) {
@@ -66,12 +76,14 @@ result<preview> ask_for_preview(request move, std::chrono::seconds limit) {
         made.real_changes = made.changes;
         const auto moves = text.value("moves", nlohmann::json::array());
         for (std::size_t at = 0; at < std::min(moves.size(), made.changes.size()); ++at) {
-            if (const auto& each = moves[at]; !each.at("to").is_null()) {
-                const std::string obstacle = each.at("obstacle");
-                made.real_changes[at] = fmt::format(
-                    "{} moves from {} to {}{}", each.at("resource").get<std::string>(),
-                    each.at("from").get<std::string>(), each.at("to").get<std::string>(),
-                    obstacle.empty() ? "" : ", and waits there: " + obstacle);
+            const auto& to = moves[at].at("to");
+            made.moves.push_back({moves[at].at("resource"), moves[at].at("from"),
+                                  to.is_null() ? "" : to.get<std::string>(),
+                                  moves[at].at("obstacle"), made.changes[at]});
+            if (const previewed_move& each = made.moves.back(); !each.to.empty()) {
+                made.real_changes[at] =
+                    fmt::format("{} moves from {} to {}{}", each.resource, each.from, each.to,
+                                each.obstacle.empty() ? "" : ", and waits there: " + each.obstacle);
             }
         }
         made.for_programs = text.dump(2);
@@ -151,6 +163,36 @@ void await_target(const request& move, std::chrono::seconds limit) {
     (void)settled_preview(move, limit, patience, &preview::lacks_target);
 }
 
+// Null if there is none.
+const previewed_move* first_refused_stop(const preview& seen, const status::cluster_status& before,
+                                         refused_stops refused) {
+    const auto found = std::ranges::find_if(seen.moves, [&](const previewed_move& each) {
+        const auto* const known = before.find(each.resource);
+        return !each.would_run() && (refused == refused_stops::all ||
+                                     (refused == refused_stops::of_services && known != nullptr &&
+                                      !status::serving_node(*known).empty()));
+    });
+    return found != seen.moves.end() ? &*found : nullptr;
+}
+
+planned_moves moves_in(const preview& seen, const request& move) {
+    planned_moves made{seen.node, {}, {}};
+    const bool has_target = move.what == verb::evict && !move.node.empty();
+    for (const previewed_move& each : seen.moves) {
+        if (each.would_run()) {
+            made.arrivals.push_back({each.resource, each.from, has_target ? each.to : ""});
+        } else {
+            made.stops.push_back(fmt::format("{} does not run now{}{}", each.resource,
+                                             each.obstacle.empty() ? "" : ": ", each.obstacle));
+        }
+    }
+    // A node may become able to take the resource between the preview and the move.
+    if (move.what == verb::evict && seen.moves.empty()) {
+        made.arrivals.push_back({move.resource});
+    }
+    return made;
+}
+
 } // namespace
 
 result<> print_preview(const request& move, std::chrono::seconds limit, preview_form form) {
@@ -185,8 +227,24 @@ result<> check_quorum_without(const std::string& node, const std::string& resour
     return cost.empty() ? result<>{} : fail(cost, {}, "bring the distant copy back first");
 }
 
-result<std::string> stopped_by(const request& move) {
-    return ask_for_preview(move, 30s).map([](const preview& seen) { return seen.first_stop; });
+result<planned_moves> plan_moves(const request& move, const status::cluster_status& before,
+                                 refused_stops refused, std::chrono::seconds limit) {
+    const auto has_stop = [&](const preview& seen) {
+        return first_refused_stop(seen, before, refused) != nullptr;
+    };
+    return settled_preview(move, limit, resync_seen_within, has_stop)
+        .and_then([&](const preview& seen) -> result<planned_moves> {
+            const previewed_move* const stop = first_refused_stop(seen, before, refused);
+            if (stop == nullptr) {
+                return moves_in(seen, move);
+            }
+            const bool can_be_forced =
+                refused == refused_stops::of_services &&
+                (move.what == verb::standby || move.what == verb::node_standby);
+            return fail(stop->text, {},
+                        fmt::format("correct that first, or stop the resource by {}",
+                                    can_be_forced ? "adding --force" : "lockstep demote"));
+        });
 }
 
 // If the daemon has no preview, the move itself reports what is wrong.

@@ -6,8 +6,10 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "agent/daemon_client/request.hpp"
+#include "daemon/cli/lockstep/arrival.hpp"
 
 namespace lockstep::daemon {
 
@@ -17,8 +19,17 @@ enum class preview_form : std::uint8_t { planned, real, json };
 // Prints what the request would do. An error says why it would be refused.
 result<> print_preview(const request& move, std::chrono::seconds limit, preview_form form);
 
-// The first resource that the request would stop, and why; empty if all would run afterwards.
-result<std::string> stopped_by(const request& move);
+// Which stops of resources make a request fail before it has moved anything.
+enum class refused_stops : std::uint8_t { none, of_services, all };
+
+struct planned_moves {
+    std::string node; // that the resources leave; empty for a rebalance
+    std::vector<arrival> arrivals;
+    std::vector<std::string> stops; // a sentence for each resource that will not run
+};
+
+result<planned_moves> plan_moves(const request& move, const status::cluster_status& before,
+                                 refused_stops refused, std::chrono::seconds limit);
 
 // Waits while a resync creates a second copy, with progress on standard error, at most for `limit`.
 // An evict that no node could take then waits a few seconds for the report of one.

@@ -6,9 +6,11 @@
 #include <linux/sock_diag.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
+#include <sys/un.h>
 
 #include <algorithm>
 #include <array>
+#include <cerrno>
 #include <cstring>
 #include <vector>
 
@@ -68,6 +70,14 @@ std::uint64_t find_connection_to(std::uint16_t port, std::uint64_t known) {
     list_sockets(AF_INET, port, all);
     list_sockets(AF_INET6, port, all);
     return all.empty() ? 0 : std::ranges::count(all, known) != 0 ? known : std::ranges::min(all);
+}
+
+bool is_device_client_down() {
+    const sockaddr_un address = {AF_UNIX, "/run/corosync-qdevice/corosync-qdevice.sock"};
+    const owned_fd probe(::socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
+    return ::connect(probe.get(), reinterpret_cast<const sockaddr*>(&address), sizeof address) !=
+               0 &&
+           (errno == ENOENT || errno == ECONNREFUSED);
 }
 
 } // namespace lockstep::corosync

@@ -10,4 +10,7 @@ namespace lockstep::corosync {
 // returns `known`, if that is among them.
 std::uint64_t find_connection_to(std::uint16_t port, std::uint64_t known);
 
+// Whether corosync-qdevice of this node is known not to run: nothing listens at its local socket.
+bool is_device_client_down();
+
 } // namespace lockstep::corosync

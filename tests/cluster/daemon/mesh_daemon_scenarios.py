@@ -123,7 +123,7 @@ def an_automatic_demotion_sets_no_hold(it, mesh):
             it.start(node)
     mesh.adjust(options="quorum majority; auto-promote yes;")
     for node in mesh.nodes:
-        node.run("lockstep", "standby")
+        node.run("lockstep", "standby", "--force")
     it.until_record(it.alpha, primary=None)
     mesh.in_sync()
     it.gamma.run("mount", "/dev/drbd0", "/mnt")

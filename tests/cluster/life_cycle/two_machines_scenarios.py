@@ -95,6 +95,11 @@ def a_device_that_cannot_work_is_refused_or_put_back(site):
         same(node.shell(f"cat {CONF}; ls /etc/corosync/qdevice/net 2>/dev/null; pgrep -l qdevice || true"), before)
 
 
+def drain_keeps_the_only_majority(site):
+    with undisturbed(site) as node:
+        refused(node, "lockstep", "drain", other_of(site, node).name, "--reboot", saying="add a quorum device or fencing")
+
+
 def one_command_adds_the_device_to_the_running_cluster(site):
     with undisturbed(site):
         expect(report_of(site.alpha, "lockstep", "add-quorum-device", "gamma", "--yes")["changed"], "nothing has changed")
@@ -103,6 +108,34 @@ def one_command_adds_the_device_to_the_running_cluster(site):
         expect("2Node" not in node.run("corosync-quorumtool", "-s"), "two_node is still in force")
     has(site.gamma.run("corosync-qnetd-tool", "-lv"), "client certificate verified")
     until_safe(site)
+
+
+def evict_fails_if_the_program_of_a_unit_does(site):
+    """systemd calls a simple unit started before its program has failed."""
+    old = server(site)
+    new = other_of(site, old)
+    new.write("/etc/systemd/system/records.service.d/broken.conf", "[Service]\nType=simple\nExecStart=\nExecStart=false\n")
+    new.run("systemctl", "daemon-reload")
+    said = refused(old, "lockstep", "evict", "db", saying=f"db runs on {old.name} again", seconds=120)
+    has(said, f"on {new.name}, unit records.service")
+    new.shell("rm /etc/systemd/system/records.service.d/broken.conf; systemctl daemon-reload; lockstep reload")
+    has(old.run("lockstep", "evict", "db", seconds=120), f"db runs on {new.name}.")
+    until_safe(site)
+
+
+def drain_notices_a_dead_client_of_the_device(site):
+    """Debian's package stops corosync-qdevice for an upgrade, and does not start it again."""
+    standby = other_of(site, server(site))
+    with undisturbed(site) as node:
+        said = refused(standby, "lockstep", "--wait", "15", "drain", "--run", "systemctl stop corosync-qdevice; sleep 3",
+                       saying="less safe than before", seconds=120)
+        has(said, "corosync-qdevice does not run")
+        has(node.on_terminal("lockstep", "status"), "systemctl start corosync-qdevice")
+        refused(standby, "lockstep", "drain", node.name, "--reboot", saying=f"without {node.name} no majority would be left")
+        standby.run("systemctl", "start", "corosync-qdevice")
+        until_safe(site)
+        has(standby.run("lockstep", "drain", "--run", "systemctl restart corosync-qdevice lockstepd", seconds=180), "is a replica again")
+        has(standby.run("lockstep", "status", "db"), "Safe: ")
 
 
 def a_partition_leaves_one_server(site):
@@ -231,7 +264,10 @@ def run():
             the_plan_says_that_nothing_will_fail_over,
             the_loss_of_either_network_is_a_warning_about_corosync,
             a_device_that_cannot_work_is_refused_or_put_back,
+            drain_keeps_the_only_majority,
             one_command_adds_the_device_to_the_running_cluster,
+            evict_fails_if_the_program_of_a_unit_does,
+            drain_notices_a_dead_client_of_the_device,
             a_partition_leaves_one_server,
             the_survivor_of_either_node_stays_up,
             the_loser_never_serves_and_the_survivor_needs_no_device,

@@ -107,7 +107,7 @@ def the_history_says_that_the_services_did_not_start(it):
     target = it.gamma if primary(it) is it.beta else it.beta
     until(lambda: all(each["able"] for each in it.resources()["r0"]["nodes"]), "all nodes are eligible", 60)
     target.run("touch", "/run/slow")
-    target.run("lockstep", "evict", "r0", "--to", target.name)
+    refused(target, "lockstep", "--wait", "5", "evict", "r0", "--to", target.name, saying="the start of r0 has not ended within 5 s")
     target.run("lockstep", "maintenance", "r0")
     until(lambda: "services did not start" in it.alpha.run("lockstep", "history").splitlines()[-1], "the history says so")
 
