@@ -1,5 +1,6 @@
 lockstep_program(lockstep-setup
   SOURCES add_command.cpp add_plan.cpp add_server.cpp apply_command.cpp apply_engines.cpp apply_here.cpp
+          apply_links.cpp
           apply_steps.cpp changing_commands.cpp disk_trial.cpp findings.cpp installed_version.cpp lvm_filter.cpp main.cpp
           new_addresses.cpp node_tasks.cpp setup_command.cpp setup_takeover.cpp system_units.cpp this_host.cpp
           this_pacemaker.cpp this_setup.cpp version_check.cpp version_requests.cpp version_text.cpp
@@ -15,7 +16,7 @@ lockstep_program(lockstep-setup
           joining/setup_invitations.cpp
           transaction/action_table.cpp transaction/cluster_link.cpp transaction/driver.cpp transaction/journal_store.cpp
           transaction/interrupt.cpp transaction/json_fields.cpp transaction/session.cpp transaction/supervisor.cpp
-  DEPENDS agent/drbdadm agent/drbdmon agent/freeze daemon/cli/change daemon/cli/cman daemon/cli/doctor daemon/cli/editing
+  DEPENDS agent/drbdadm agent/drbdlinks agent/drbdmon agent/freeze daemon/cli/change daemon/cli/cman daemon/cli/doctor daemon/cli/editing
           daemon/cli/invitation daemon/cli/recipe daemon/cli/setup daemon/cli/transfer daemon/cli/versions
           daemon/cluster/store daemon/fencing daemon/handlers daemon/cli/lint daemon/services/facts daemon/services/rehearsal
   LIBRARIES nlohmann_json::nlohmann_json CLI11::CLI11)

@@ -14,6 +14,7 @@
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/cli/doctor/checks.hpp"
 #include "daemon/cli/lockstep_setup/apply_engines.hpp"
+#include "daemon/cli/lockstep_setup/apply_links.hpp"
 #include "daemon/cli/lockstep_setup/apply_steps.hpp"
 #include "daemon/cli/lockstep_setup/new_addresses.hpp"
 #include "daemon/cli/lockstep_setup/version_text.hpp"
@@ -36,12 +37,15 @@ public:
         : how_(how), store_(how.files.state_directory), wanted_(std::move(wanted)) {}
 
     std::string run() {
+        const link_findings links =
+            check_changed_links(apply::installed_files(store_), wanted_.files, how_.files.lockstep);
         if (const auto tried = try_files(); !tried) {
             add("refusals", tried.error().text());
         } else if (const auto read =
                        drbdadm::read_as_handler(how_.files.drbd, drbdadm::node_name());
                    check_syntax(read) && check_resource_list(read)) {
             check_adjustments(read);
+            add_link_findings(links);
             check_addresses(check_as_doctor());
         }
         return findings_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
@@ -194,6 +198,16 @@ private:
         }
         for (const std::string& each : found.shrinks) {
             add("refusals", each);
+        }
+    }
+
+    void add_link_findings(const link_findings& found) {
+        for (const std::string& each : found.refusals) {
+            add("refusals", each);
+            findings_.erase("refuses-only-shrinks");
+        }
+        for (const std::string& each : found.errors) {
+            add("errors", each);
         }
     }
 
