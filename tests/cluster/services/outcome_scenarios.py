@@ -3,6 +3,7 @@
     outcome_scenarios.py STAGE     prints TAP
 """
 
+import re
 import sys
 
 from harness.checks import ended, expect, has, refused, same, until
@@ -23,6 +24,18 @@ RESOURCE = """resource {name} {{
         }}
     }}
 }}
+"""
+LVS = """#!/bin/sh
+pool=$(test ! -e /run/thin || echo pool)
+case $* in
+    *vg_free*) echo vg 4194304 2147483648 $pool ;;
+    *data_percent*vg/pool) echo 104857600 25.00 ;;
+    *pool_lv*) echo vg $pool ;;
+esac
+"""
+LVEXTEND = """#!/bin/sh
+echo "$*" >>/run/lvextend
+test ! -e /run/mirrored || { echo '  Insufficient free space: 496 extents needed, but only 400 available' >&2; exit 5; }
 """
 
 
@@ -97,6 +110,52 @@ def the_commands_for_the_records_say_what_they_have_done(it):
     has(it.alpha.run("lockstep", "add-node", "gamma"), "gamma has a vote now", "The voting nodes are: alpha, beta, gamma.")
 
 
+def a_changed_link_is_applied_only_after_its_data_have_moved(it):
+    links = "/etc/drbdlinks-db.conf"
+    first, both = ("mountpoint('/srv')\n" + "".join(f"link('/var/lib/{each}')\n" for each in names) for names in (["db"], ["db", "shop"]))
+    begin_on(it, it.alpha)
+    it.apply(it.gamma, policy(steps="mount /dev/drbd0 /srv ext4;"))
+    it.on_all("mkdir -p /var/lib/db /var/lib/shop")
+    it.alpha.shell("echo order >/var/lib/shop/upload; mkdir -p /srv/var/lib/db")
+    it.gamma.write(links, first)
+    it.apply(it.gamma, policy(steps=f"mount /dev/drbd0 /srv ext4; links {links} {{ monitor-interval 1; }}"))
+    it.gamma.write(links, both)
+    refused(it.gamma, "lockstep", "apply", "--yes", "--force", saying="the link /var/lib/shop of db is new")
+    it.alpha.write(links, both)
+    said = refused(it.alpha, "lockstep", "apply", "--yes", saying="the link /var/lib/shop of db is new")
+    it.alpha.run("drbdlinks", "-c", links, "monitor")
+    same(it.alpha.run("cat", "/var/lib/shop/upload"), "order\n")
+    for each in re.search("on the Primary: (.*)", said)[1].split("; "):
+        if each.startswith(("lockstep", "drbdlinks")):
+            it.alpha.run(*each.replace("apply", "apply --yes").split(), seconds=120)
+    it.alpha.run("lockstep", "evict", "db", "--to", "beta", seconds=120)
+    same(it.beta.run("cat", "/var/lib/shop/upload"), "order\n")
+    it.gamma.write(links, first)
+    refused(it.gamma, "lockstep", "apply", "--yes", saying="the link /var/lib/shop of db is removed")
+    it.gamma.write(links, both)
+
+
+def grow_asks_lvm_before_it_begins(it):
+    """LVM cannot run in these nodes: its programs, and what sysfs says of the disks, are stand-ins."""
+    for node in it.nodes:
+        node.write("/usr/local/sbin/lvs", LVS)
+        node.write("/usr/local/sbin/lvextend", LVEXTEND)
+    it.on_all("chmod +x /usr/local/sbin/lv*; mount -t tmpfs none /sys/dev/block; dm=/sys/dev/block/$(stat -Lc %Hr:%Lr /dev/disk1)/dm; "
+              "mkdir -p $dm; echo LVM-1 >$dm/uuid; echo vg-app >$dm/name")
+    try:
+        for size, mebibytes in ("1G", 1024), ("1GiB", 1024), ("1gb", 1024), ("1.5G", 1536):
+            has(it.alpha.run("lockstep", "grow", "app", size, "--dry-run"), f"on beta to {mebibytes} MiB")
+        for size in "0G", "-1G", "nanG", "1", "1Gi", "1025T":
+            refused(it.alpha, "lockstep", "grow", "--dry-run", "app", "--", size, saying="this is no size")
+        it.beta.run("touch", "/run/mirrored")
+        refused(it.alpha, "lockstep", "grow", "app", "1G", "--yes", saying="Insufficient free space")
+        same(it.alpha.run("cat", "/run/lvextend").count("--test"), len(it.alpha.run("cat", "/run/lvextend").splitlines()))
+        it.beta.run("mv", "/run/mirrored", "/run/thin")
+        has(it.alpha.run("lockstep", "grow", "app", "1G", "--dry-run"), "on beta, the thin pool vg/pool has 75 MiB free for 992 MiB more")
+    finally:
+        it.on_all("umount /sys/dev/block; rm /usr/local/sbin/lv*")
+
+
 def replicas_removes_no_disk_while_one_that_stays_is_lost(it):
     it.apply(it.gamma, policy().replace("with db;", ""))
     it.on_all("rm -f /run/*-broken; lockstep reload")
@@ -129,6 +188,8 @@ def run():
             restart_waits_for_the_whole_group,
             drain_runs_no_command_on_a_node_that_stays,
             the_commands_for_the_records_say_what_they_have_done,
+            a_changed_link_is_applied_only_after_its_data_have_moved,
+            grow_asks_lvm_before_it_begins,
             replicas_removes_no_disk_while_one_that_stays_is_lost,
         ], it)
         if failed:

@@ -52,19 +52,47 @@ std::string logical_volume_at(const std::string& path) {
                : "";
 }
 
+std::istringstream report_of_lvs(const std::string& volume, const std::string& fields) {
+    return std::istringstream(run_to_end({{"lvs", "--noheadings", "--nosuffix", "--units=b",
+                                           "--options=" + fields, volume},
+                                          {},
+                                          {"LC_ALL=C"}})
+                                  .output);
+}
+
 // A thin volume takes nothing from its group.
 void note_volume_group(const std::string& path, disk_state& into) {
     if (const std::string volume = logical_volume_at(path); !volume.empty()) {
-        std::istringstream words(
-            run_to_end({{"lvs", "--noheadings", "--nosuffix", "--units=b",
-                         "--options=vg_name,vg_extent_size,vg_free,pool_lv", volume},
-                        {},
-                        {}})
-                .output);
+        auto words = report_of_lvs(volume, "vg_name,vg_extent_size,vg_free,pool_lv");
         if (std::string pool; words >> into.group >> into.extent_bytes >> into.free_bytes >> pool) {
             into.free_bytes = UINT64_MAX;
         }
     }
+}
+
+// Empty if the volume is not thin, or its pool has the room.
+std::string pool_warning(const std::string& volume, std::uint64_t added_bytes) {
+    std::string group;
+    std::string pool;
+    if (!(report_of_lvs(volume, "vg_name,pool_lv") >> group >> pool)) {
+        return {};
+    }
+    pool = group + "/" + pool;
+    double bytes = 0;
+    double used_percent = 0;
+    if (!(report_of_lvs(pool, "lv_size,data_percent") >> bytes >> used_percent)) {
+        return fmt::format("the free space of the thin pool {} is not known", pool);
+    }
+    const auto free_bytes = static_cast<std::uint64_t>(bytes * (100 - used_percent) / 100);
+    return free_bytes >= added_bytes
+               ? ""
+               : fmt::format("the thin pool {} has {} MiB free for {} MiB more, and the disk fails "
+                             "when the pool is full",
+                             pool, free_bytes >> 20U, added_bytes >> 20U);
+}
+
+command_words enlarging_command(const std::string& path, std::uint64_t bytes) {
+    return {"lvextend", "--size", fmt::format("{}b", bytes), logical_volume_at(path)};
 }
 
 result<std::string> content_of_new(const replica_disk& it) {
@@ -125,10 +153,43 @@ nlohmann::json devices_of(const std::string& resource) {
                : nlohmann::json();
 }
 
+// The number that follows the label in what the program prints; 0 if there is none.
+std::uint64_t number_after(std::string_view label, const std::string& printed) {
+    const std::size_t at = printed.find(label);
+    std::uint64_t number = 0;
+    std::istringstream(at == printed.npos ? "" : printed.substr(at + label.size())) >> number;
+    return number;
+}
+
+std::string output_of(const command_words& words) {
+    return run_to_end({words, {}, {"LC_ALL=C"}}).output;
+}
+
 struct mounted_file_system {
     std::string device;
     std::string type;
     std::string directory;
+    std::uint64_t device_bytes = 0;
+
+    // 0: it is not known. statvfs(2) would leave the file system's own structures out.
+    std::uint64_t bytes() const {
+        if (type.starts_with("ext")) {
+            const std::string said = output_of({"dumpe2fs", "-h", device});
+            return number_after("\nBlock count:", said) * number_after("\nBlock size:", said);
+        }
+        if (type == "xfs") {
+            std::string said = output_of({"xfs_growfs", "-n", directory});
+            said.erase(0, said.find("\ndata "));
+            return number_after("bsize=", said) * number_after("blocks=", said);
+        }
+        return number_after(" size ",
+                            output_of({"btrfs", "filesystem", "show", "--raw", directory}));
+    }
+
+    // ext4 leaves out a last group that has no room for its own tables.
+    bool has_unused_room() const {
+        return bytes() + (std::uint64_t{8} << 20U) + (device_bytes >> 20U) < device_bytes;
+    }
 
     // Empty: its type is not known here.
     command_words growth() const {
@@ -149,7 +210,8 @@ std::vector<mounted_file_system> file_systems_on(const nlohmann::json& devices) 
              found.is_object() ? found.value("filesystems", nlohmann::json()) : nlohmann::json()) {
             // Only a block device's mount is examined, because another one may hang.
             const mounted_file_system it{device, mount.value("fstype", ""),
-                                         mount.value("target", "")};
+                                         mount.value("target", ""),
+                                         each.value("size", std::uint64_t{0}) << 10U};
             if (!it.growth().empty() && setup::is_mounted_at(device, it.directory)) {
                 all.push_back(it);
                 break;
@@ -207,6 +269,7 @@ result<read_engine::answer> read_engine::run(const apply_here_options&) const {
     }
     for (const mounted_file_system& each : file_systems_on(devices)) {
         made.file_systems.push_back(fmt::format("{} at {}", each.type, each.directory));
+        made.has_unused_room |= measures_file_systems && each.has_unused_room();
         if (!drbdadm::can_be_run(each.growth().front())) {
             made.growth_problem = fmt::format("{} is not installed", each.growth().front());
         }
@@ -216,15 +279,30 @@ result<read_engine::answer> read_engine::run(const apply_here_options&) const {
 
 result<> enlarge_disks::run(const apply_here_options&) const {
     for (const auto& [path, wanted] : own_part(bytes)) {
-        if (auto done = size_of_disk(path) >= wanted
-                            ? result<>{}
-                            : run_quietly({"lvextend", "--size", fmt::format("{}b", wanted),
-                                           logical_volume_at(path)});
+        if (auto done = size_of_disk(path) >= wanted ? result<>{}
+                                                     : run_quietly(enlarging_command(path, wanted));
             !done) {
             return done;
         }
     }
     return {};
+}
+
+result<try_enlargement::answer> try_enlargement::run(const apply_here_options&) const {
+    answer warnings;
+    for (const auto& [path, bytes] : own_part(wanted.bytes)) {
+        command_words trial = enlarging_command(path, bytes);
+        trial.insert(trial.begin() + 1, "--test");
+        if (const auto tried = run_quietly(trial); !tried) {
+            return fail("LVM cannot enlarge it: " + tried.error().what, path,
+                        "add disks by vgextend; a mirrored volume needs the room on each leg");
+        }
+        if (std::string warning = pool_warning(trial.back(), bytes - size_of_disk(path));
+            !warning.empty()) {
+            warnings.push_back(std::move(warning));
+        }
+    }
+    return warnings;
 }
 
 // drbdmeta would convert metadata of the other version, with their old generations.

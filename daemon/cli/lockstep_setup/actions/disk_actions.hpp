@@ -60,13 +60,16 @@ struct read_engine {
         std::vector<std::uint64_t> device_bytes{}; // of each volume
         std::string growth_problem{};              // why a mounted file system could not grow
         std::vector<std::string> file_systems{};   // "ext4 at /srv/r0"
+        bool has_unused_room = false;              // a file system is not known to fill its device
 
-        LOCKSTEP_FIELDS(answer, is_up, is_up_to_date, device_bytes, growth_problem, file_systems)
+        LOCKSTEP_FIELDS(answer, is_up, is_up_to_date, device_bytes, growth_problem, file_systems,
+                        has_unused_room)
     };
     std::string resource{};
+    bool measures_file_systems = false; // for has_unused_room
 
     result<answer> run(const apply_here_options& how) const;
-    LOCKSTEP_FIELDS(read_engine, resource)
+    LOCKSTEP_FIELDS(read_engine, resource, measures_file_systems)
 };
 
 struct enlarge_disks {
@@ -75,6 +78,16 @@ struct enlarge_disks {
 
     result<> run(const apply_here_options& how) const;
     LOCKSTEP_FIELDS(enlarge_disks, bytes)
+};
+
+// It fails if LVM would refuse, and answers with a warning for each thin pool that lacks the room.
+struct try_enlargement {
+    static constexpr const char* name = "try-enlargement";
+    using answer = std::vector<std::string>;
+    enlarge_disks wanted{};
+
+    result<answer> run(const apply_here_options& how) const;
+    LOCKSTEP_FIELDS(try_enlargement, wanted)
 };
 
 // The UUID marks the metadata as those of this change.

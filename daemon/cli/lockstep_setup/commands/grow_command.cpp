@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <charconv>
+#include <cmath>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -16,19 +17,31 @@ namespace lockstep::daemon {
 
 namespace {
 
-// A relative size is refused, because a repeated command would add it again.
+// The units are LVM's, for which G, GB and GiB are the same. A relative size is refused, because a
+// repeated command would add it again. No size gives 0.
 result<std::uint64_t> bytes_in_size(const std::string& size) {
     constexpr std::string_view units = "MGT";
-    std::uint32_t number = 0;
-    const auto [end, code] = std::from_chars(size.data(), size.data() + size.size(), number);
-    const std::size_t unit = units.find(static_cast<char>(std::toupper(*end)));
-    if (size.empty() ||
-        (code == std::errc() && unit != units.npos && end + 1 == size.data() + size.size() &&
-         number <= std::uint64_t{1} << (30 - 10 * unit))) {
-        return size.empty() ? 0 : std::uint64_t{number} << (20 + 10 * unit);
+    constexpr double mebibytes_max = 1U << 30U;
+    if (size.empty()) {
+        return 0;
     }
-    return fail("this is no size of up to 1024T", printable_line(size),
-                "give the whole new size of each disk, as 500M, 20G or 2T");
+    double number = 0;
+    const char* const last = size.data() + size.size();
+    const auto [end, code] = std::from_chars(size.data(), last, number, std::chars_format::fixed);
+    std::string suffix(end, last);
+    std::ranges::transform(suffix, suffix.begin(), [](unsigned char each) {
+        return static_cast<char>(std::toupper(each));
+    });
+    const std::size_t unit = suffix.empty() ? units.npos : units.find(suffix.front());
+    if (code == std::errc() && unit != units.npos &&
+        (suffix.size() == 1 || suffix.substr(1) == "B" || suffix.substr(1) == "IB")) {
+        if (const double mebibytes = std::ldexp(number, 10 * static_cast<int>(unit));
+            mebibytes >= 1 && mebibytes <= mebibytes_max) {
+            return static_cast<std::uint64_t>(std::ceil(mebibytes)) << 20U;
+        }
+    }
+    return fail("this is no size from 1M to 1024T", printable_line(size),
+                "give the whole new size of each disk, as 500M, 20G or 1.5T");
 }
 
 class growth_planner {
@@ -41,7 +54,7 @@ public:
 
     result<change_plan> plan() {
         const auto engine = check_resource().and_then([this] {
-            return link_.ask_one(read_engine{resource_.name},
+            return link_.ask_one(read_engine{resource_.name, true},
                                  primary_.empty() ? wanted_.nodes.at(0) : primary_);
         });
         const auto states = engine.and_then(
@@ -111,8 +124,25 @@ private:
         return {};
     }
 
+    // An earlier growth has ended after the device, or drbdadm resize has enlarged that.
+    result<change_plan> steps_for_file_systems(const read_engine::answer& engine) {
+        if (!engine.growth_problem.empty()) {
+            return fail(engine.growth_problem, primary_);
+        }
+        const std::string names = fmt::to_string(fmt::join(engine.file_systems, ", "));
+        wanted_.has_file_system = true;
+        change_plan made{.summary = fmt::format("{} fills the device now.", names)};
+        made.add({in_driver(fmt::format("Grow {} to the size of the device", names), wanted_),
+                  {},
+                  true});
+        return made;
+    }
+
     result<change_plan> steps_for(const read_engine::answer& engine) {
         change_plan made;
+        if (sizes_.empty() && growth_.is_empty() && engine.has_unused_room) {
+            return steps_for_file_systems(engine);
+        }
         if (sizes_.empty()) {
             made.summary = fmt::format(
                 "{} fills its smallest disk; a SIZE enlarges logical volumes.", resource_.name);
@@ -131,6 +161,9 @@ private:
         }
         if (!engine.growth_problem.empty()) {
             return fail(engine.growth_problem, primary_);
+        }
+        if (auto tried = growth_.try_on_nodes(link_, made.notes); !tried) {
+            return tl::unexpected(tried.error());
         }
         made.add({growth_.action(), {}, true});
         made.add(

@@ -65,6 +65,20 @@ result<std::uint64_t> disk_growth::require_room(const std::string& node, const r
     });
 }
 
+result<> disk_growth::try_on_nodes(const cluster_link& link,
+                                   std::vector<std::string>& notes) const {
+    if (is_empty()) {
+        return {};
+    }
+    return link.ask(try_enlargement{wanted_}, action().nodes).map([&notes](const auto& all) {
+        for (const auto& [node, warnings] : all) {
+            for (const std::string& each : warnings) {
+                notes.push_back(fmt::format("Warning: on {}, {}.", node, each));
+            }
+        }
+    });
+}
+
 change::action disk_growth::action() const {
     node_list nodes;
     std::vector<std::string> parts;

@@ -26,6 +26,8 @@ public:
                                        const disk_state& state, std::uint64_t device_bytes,
                                        unsigned slots);
     bool is_empty() const { return wanted_.bytes.empty(); }
+    // LVM knows what a mirrored volume needs. A thin pool without that room gives a note.
+    result<> try_on_nodes(const cluster_link& link, std::vector<std::string>& notes) const;
     change::action action() const;
 
 private:

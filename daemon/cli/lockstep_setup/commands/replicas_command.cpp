@@ -364,8 +364,10 @@ private:
         if (added_.empty()) {
             return {};
         }
-        const auto certificates = plan_certificates(link_, survey_.cluster,
-                                                    uses_tls(resource_) ? new_hosts_ : node_list{});
+        const auto certificates = growth_.try_on_nodes(link_, made_.notes).and_then([this] {
+            return plan_certificates(link_, survey_.cluster,
+                                     uses_tls(resource_) ? new_hosts_ : node_list{});
+        });
         const auto service = certificates.and_then([this](const auto&) {
             return plan_service_copy(link_, name_, sources_.front(), added_, made_.notes);
         });

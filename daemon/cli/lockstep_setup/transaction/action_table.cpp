@@ -65,9 +65,10 @@ using node_actions =
           create_metadata, drop_replica, add_bitmap_slots, grow_file_systems, mark_shutdown,
           power_off, discard_local_copy, switch_files, start_replica, install_device_keys,
           freeze_file_systems, thaw_file_systems, start_rehearsal>;
-using node_queries = table<read_journal, read_node, read_disks, read_engine, read_service,
-                           read_files, read_certificates, read_report, read_free_space, survey_node,
-                           read_findings, try_files, try_device, read_power_state, read_rehearsals>;
+using node_queries =
+    table<read_journal, read_node, read_disks, read_engine, read_service, read_files,
+          read_certificates, read_report, read_free_space, survey_node, read_findings, try_files,
+          try_device, read_power_state, read_rehearsals, try_enlargement>;
 
 // A node that has just returned, or whose driver has died, may still be installing a version.
 result<> await_chosen_version(const apply_here_options& how) {
