@@ -87,8 +87,12 @@ health frozen(const snapshot& of) {
         return {urgency::at_once, "I/O is suspended because no UpToDate disk is reachable: attach "
                                   "the disk, or connect the peer."};
     }
+    const bool is_connected = std::ranges::all_of(
+        of.connections, [](const auto& each) { return each.state >= connection::connected; });
     return {urgency::at_once,
-            "Writes wait until the fence-peer handler has answered: the peer is lost."};
+            fmt::format("Writes wait until the fence-peer handler has answered: {}.",
+                        is_connected ? "a disk is not UpToDate, as after a resize or a disk error"
+                                     : "the peer is lost")};
 }
 
 health without_disk(const snapshot& of) {

@@ -146,8 +146,17 @@ void whoever_waits_is_told_for_what(void**) {
          "I/O is suspended because no UpToDate disk is reachable: attach the disk, or connect the "
          "peer.",
          frozen[1]);
+    says(
+        urgency::at_once,
+        "Writes wait until the fence-peer handler has answered: a disk is not UpToDate, as after a "
+        "resize or a disk error.",
+        frozen[2]);
     says(urgency::at_once,
-         "Writes wait until the fence-peer handler has answered: the peer is lost.", frozen[2]);
+         "Writes wait until the fence-peer handler has answered: the peer is lost.",
+         [](snapshot& now) {
+             samples::link(now).state = connection::wf_connection;
+             now.suspended_fencing = true;
+         });
     says(urgency::at_once,
          "The peer's data is newer, so I/O on this Primary stays suspended. Stop its users, then "
          "run drbdadm secondary and drbdadm connect.",
