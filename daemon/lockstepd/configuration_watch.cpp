@@ -16,8 +16,9 @@ namespace lockstep::daemon {
 
 namespace {
 
-// The stamps miss a handler's program, and a directory from which no file was included.
-constexpr arbiter::instant reread_interval = 30 * supervision::second;
+// The stamps miss a handler's program, and a directory from which no file was included. The
+// manual promises that a new fault shows within 15 s.
+constexpr arbiter::instant reread_interval = 10 * supervision::second;
 constexpr arbiter::instant reread_interval_with_faults = 3 * supervision::second;
 
 // Only the place is given, because a parse error may quote a secret, and monitors show this text.
@@ -62,7 +63,8 @@ void configuration_watch::poll(std::set<std::string> resources, arbiter::instant
     const auto look = [file = file_, known = known_, resources = std::move(resources), now] {
         std::set<std::string> running = resources;
         std::erase_if(running, [](const std::string& each) { return !drbdadm::may_be_up(each); });
-        findings found{known.paths, stamps_of(known.paths), std::move(running)};
+        findings found{known.paths, drbdadm::node_name() + stamps_of(known.paths),
+                       std::move(running)};
         if (found.stamps == known.stamps && found.running == known.running && now < known.due_at) {
             return known;
         }

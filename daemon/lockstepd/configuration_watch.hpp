@@ -27,7 +27,7 @@ public:
 private:
     struct findings {
         std::set<std::string> paths; // the files that were read last, and their directories
-        std::string stamps{};        // of the paths, taken before they were read
+        std::string stamps{};        // of the host name and the paths, taken before the reading
         std::set<std::string> running{};
         arbiter::instant due_at = 0;
         std::vector<supervision::fault> faults{};

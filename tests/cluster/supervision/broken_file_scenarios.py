@@ -4,6 +4,7 @@
 """
 
 import sys
+import time
 
 from harness.checks import expect, same, until
 from harness.matrix.client import Client
@@ -59,6 +60,17 @@ def a_missing_handler_is_reported_and_called_after_the_repair(it, client):
     repair(it)
 
 
+def a_new_host_name_ends_the_safe_verdict_at_once(it, client):
+    it.beta.run("touch", "/etc/drbd.conf")  # the next periodic reading is then a whole interval away
+    time.sleep(4)  # no event tells that the file was read again
+    until(it.gamma.says_safe, "status says Safe")
+    it.beta.run("hostname", "db1")
+    until(lambda: not it.gamma.says_safe(), "the verdict changes", 5)
+    it.beta.run("hostname", "beta")
+    served_by(client, it.alpha)
+    repair(it)
+
+
 def a_node_without_its_file_takes_over(it, client):
     for node in it.hosts[1:]:
         node.run("rm", "/etc/drbd.conf")
@@ -70,7 +82,8 @@ def a_node_without_its_file_takes_over(it, client):
 def run():
     stage, topology = sys.argv[1:]
     scenarios = [writes_go_on_without_the_secondary, a_daemon_starts_and_restarts_an_engine,
-                 *[a_missing_handler_is_reported_and_called_after_the_repair] * (topology == "pair"),
+                 *[a_missing_handler_is_reported_and_called_after_the_repair,
+                   a_new_host_name_ends_the_safe_verdict_at_once] * (topology == "pair"),
                  a_node_without_its_file_takes_over]
     with MatrixCluster(f"broken-file-{topology}", stage, TOPOLOGIES[topology]) as it:
         it.start()
