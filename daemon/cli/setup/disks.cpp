@@ -171,12 +171,15 @@ result<disk_content> examine_disk(const disk_use& use) {
             use.path,
             "take an empty disk, or configure a meta-disk of its own by hand: drbd.conf(5)");
     }
-    if (has_data) {
-        words.insert(words.begin() + 1, "--force");
-    }
-    if (const auto said = daemon::run_to_end({words, {}, {}}); !said.good()) {
+    std::vector<std::string> forced = words;
+    forced.insert(forced.begin() + 1, "--force");
+    if (const auto said = daemon::run_to_end({forced, {}, {}}); !said.good()) {
         return fail("create-md would refuse it:\n" + said.output + said.end.complaint, use.path,
                     has_data ? "" : remedy);
+    }
+    if (!has_data && !daemon::run_to_end({words, {}, {}}).good()) {
+        return fail("it has no known signature, but it holds data, which would be overwritten",
+                    use.path, remedy);
     }
     return has_data ? disk_content::data : disk_content::nothing;
 }

@@ -288,6 +288,7 @@ def the_service_goes_on_with_local_files(site):
     words = "lockstep retire db --keep-on delta --yes".split()
     site.beta.run(*words, seconds=180)
     same(report_of(site.beta, *words)["changed"], False)
+    same(site.delta.run("ls", "-A", "/srv/db"), "other\n")
     site.delta.shut_down()
     site.boot(site.delta)
     site.check_records()

@@ -4,6 +4,7 @@ files nothing lists, and a CA whose key is lost.
     old_cluster_scenarios.py STAGE     prints TAP
 """
 
+import re
 import sys
 
 from harness.checks import expect, has, refused, same, until
@@ -64,8 +65,14 @@ def a_mesh_grows(site):
     before = megabytes_of(site)
     site.enlarge([site.alpha, site.beta], "data", 20)
     site.enlarge([site.gamma], "second", 20)
-    site.alpha.run("lockstep", "grow", "db", "--yes", seconds=120)
+    server = site.server_of("db")
+    server.shell("ln -s /usr/bin/false /usr/local/sbin/xfs_growfs")
+    refused(site.alpha, "lockstep", "grow", "db", "--yes", saying="xfs_growfs", seconds=120)
+    site.alpha.run("lockstep", "change", "--abandon")
+    server.run("rm", "/usr/local/sbin/xfs_growfs")
+    has(site.alpha.run("lockstep", "grow", "db", "--yes", seconds=120), "fills the device now")
     expect(megabytes_of(site) >= before + 19, f"{megabytes_of(site)} MB after {before} MB")
+    same(report_of(site.alpha, "lockstep", "grow", "db", "--yes")["changed"], False)
     site.until_safe("db")
 
 
@@ -85,6 +92,17 @@ def a_node_that_was_off_learns_of_the_retirement(site):
           "the node has caught up", 60)
 
 
+def the_last_retirement_leaves_a_node_that_boots_and_disks_that_can_be_freed(site):
+    said = site.alpha.run("lockstep", "retire", "r0", "--yes", seconds=120)
+    site.alpha.run("systemctl", "restart", "drbd.service")
+    for node in site.alpha, site.beta:
+        node.run("wipefs", "--all", "/dev/data")
+    refused(site.alpha, *ADD, "--dry-run", saying="it has no known signature, but it holds data")
+    for node in site.alpha, site.beta:
+        node.shell(re.search("To free one: (.*)", said)[1].replace("DISK", "/dev/data"))
+    site.alpha.run(*ADD, "--dry-run", seconds=120)
+
+
 def run():
     with new_site("old-cluster", sys.argv[1], data_mebibytes=320) as site:
         failed = run_scenarios([
@@ -95,6 +113,7 @@ def run():
             a_mesh_grows,
             two_replicas_and_a_tie_breaker_survive_the_loss_of_the_primary,
             a_node_that_was_off_learns_of_the_retirement,
+            the_last_retirement_leaves_a_node_that_boots_and_disks_that_can_be_freed,
         ], site, is_story=True)
         if failed:
             site.tell_all()

@@ -1,6 +1,8 @@
 #include "daemon/cli/lockstep_setup/commands/retire_command.hpp"
 
 #include <algorithm>
+#include <filesystem>
+#include <set>
 #include <sstream>
 
 #include <fmt/chrono.h>
@@ -12,6 +14,7 @@
 #include "daemon/cli/editing/resource_edit.hpp"
 #include "daemon/cli/lockstep_setup/actions/file_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/local_service.hpp"
+#include "daemon/cli/lockstep_setup/actions/node_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/resource_actions.hpp"
 #include "daemon/cli/lockstep_setup/actions/service_files.hpp"
 #include "daemon/cli/lockstep_setup/actions/service_wait.hpp"
@@ -216,6 +219,23 @@ private:
         return {};
     }
 
+    // The copy of the mount has the parents of the linked paths, whose content has gone elsewhere.
+    // rmdir keeps a directory that has other files, and a repeated step finds some missing.
+    change::action removal_of_empty_parents() const {
+        std::set<std::string, std::greater<>> parents;
+        for (const auto& [source, below] : copy_.links) {
+            for (auto path = std::filesystem::path(below).parent_path(); path.has_relative_path();
+                 path = path.parent_path()) {
+                parents.insert(copy_.directory + path.string());
+            }
+        }
+        command_words words = {"sh", "-c", R"(rmdir -- "$@" 2>/dev/null; true)", "sh"};
+        words.insert(words.end(), parents.begin(), parents.end());
+        return on_nodes(parents.empty() ? node_list{} : node_list{how_.kept_on},
+                        "Remove the empty directories from " + copy_.directory,
+                        run_commands{{words}}, change::if_offline::deferred);
+    }
+
     result<apply::file_set> files_without_resource() const {
         apply::file_set files = files_;
         const auto path = survey_.file_of(resource_);
@@ -271,6 +291,7 @@ private:
                 removal.resource = name_;
                 made_.add(change::step{on_nodes(hosts, "Remove the files of its recipe", removal,
                                                 if_offline::deferred)});
+                made_.add(change::step{removal_of_empty_parents()});
                 node_list others;
                 for (const status::cluster_status::voter& each : survey_.cluster.voters) {
                     if (std::ranges::count(hosts, each.name) == 0) {
@@ -282,7 +303,8 @@ private:
                              remove_service_files{name_, {recipe::links_file_of(name_)}},
                              if_offline::deferred)});
                 made_.notes.emplace_back(
-                    "The disks keep their data and metadata; wipefs --all frees one.");
+                    "The disks keep their data and metadata. To free one: wipefs --all DISK && "
+                    "blkdiscard --zeroout --length 1M DISK");
                 if (!units_.service.links.empty()) {
                     made_.notes.emplace_back("What a node had before lockstep add stays beside "
                                              "each linked path, as .NAME.drbdlinks-stale.");
