@@ -4,6 +4,7 @@
 """
 
 import re
+import signal
 import sys
 
 from harness.checks import ended, expect, has, refused, same, until
@@ -169,6 +170,7 @@ def replicas_removes_no_disk_while_one_that_stays_is_lost(it):
     it.power_off(it.beta)
     it.run_on(db="alpha")
     it.gamma.run("pkill", "-CONT", "-f", "lockstep-setup replicas")
+    command.process.send_signal(signal.SIGCONT)  # nsenter stops with its child
     command.wait("  Waiting for db to be connected and in sync on beta.", 30)
     expect(it.alpha.run("drbdadm", "dstate", "db").startswith("UpToDate"), "alpha has lost its disk")
     it.start(it.beta)
