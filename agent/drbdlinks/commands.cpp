@@ -198,6 +198,22 @@ int without_file(invocation how, const error& why, console& to) {
     return to.complain(told);
 }
 
+// An edit takes effect at the next start. A cluster manager must not restart the service for it,
+// and a stop must also remove the links that the file no longer has.
+configuration in_effect(const invocation& how, configuration now) {
+    const auto started = read_started(how.file);
+    if (started && how.what == verb::monitor) {
+        return *started;
+    }
+    if (started && how.what == verb::stop) {
+        std::erase_if(now.links, [&started](const link& each) {
+            return std::ranges::count(started->links, each.source, &link::source) != 0;
+        });
+        now.links.insert(now.links.begin(), started->links.begin(), started->links.end());
+    }
+    return now;
+}
+
 int run_for_file(const invocation& how, console& to) {
     const auto read = read_configuration(how.file);
     if (!read) {
@@ -213,7 +229,7 @@ int run_for_file(const invocation& how, console& to) {
         return how.what == verb::validate ? code_not_configured : code;
     }
     to.log_remarks(read->debug);
-    return carry_out(how, *read, to);
+    return carry_out(how, in_effect(how, *read), to);
 }
 
 // At boot, and when the machine goes down: links that a crash has left would lead nowhere. Where
