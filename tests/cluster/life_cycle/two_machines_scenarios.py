@@ -69,6 +69,19 @@ def the_plan_says_that_nothing_will_fail_over(site):
     site.until_verdict("db", "Not safe: .* no majority", site.alpha)
 
 
+def evict_fails_if_the_program_of_a_unit_does(site):
+    """systemd calls a simple unit started before its program has failed."""
+    old = server(site)
+    new = other_of(site, old)
+    new.write("/etc/systemd/system/records.service.d/broken.conf", "[Service]\nType=simple\nExecStart=\nExecStart=false\n")
+    new.run("systemctl", "daemon-reload")
+    said = refused(old, "lockstep", "evict", "db", saying=f"db runs on {old.name} again", seconds=120)
+    has(said, f"on {new.name}, unit records.service")
+    new.shell("rm /etc/systemd/system/records.service.d/broken.conf; systemctl daemon-reload; lockstep reload")
+    has(old.run("lockstep", "evict", "db", seconds=120), f"db runs on {new.name}.")
+    site.check_records()
+
+
 def the_loss_of_either_network_is_a_warning_about_corosync(site):
     for link, port in enumerate(site.beta.ports):
         site.cluster.in_hub("nft", f'table bridge fault {{ chain c {{ type filter hook prerouting priority 0; iifname "{port}" udp dport '
@@ -107,19 +120,6 @@ def one_command_adds_the_device_to_the_running_cluster(site):
     for node in site.alpha, site.beta:
         expect("2Node" not in node.run("corosync-quorumtool", "-s"), "two_node is still in force")
     has(site.gamma.run("corosync-qnetd-tool", "-lv"), "client certificate verified")
-    until_safe(site)
-
-
-def evict_fails_if_the_program_of_a_unit_does(site):
-    """systemd calls a simple unit started before its program has failed."""
-    old = server(site)
-    new = other_of(site, old)
-    new.write("/etc/systemd/system/records.service.d/broken.conf", "[Service]\nType=simple\nExecStart=\nExecStart=false\n")
-    new.run("systemctl", "daemon-reload")
-    said = refused(old, "lockstep", "evict", "db", saying=f"db runs on {old.name} again", seconds=120)
-    has(said, f"on {new.name}, unit records.service")
-    new.shell("rm /etc/systemd/system/records.service.d/broken.conf; systemctl daemon-reload; lockstep reload")
-    has(old.run("lockstep", "evict", "db", seconds=120), f"db runs on {new.name}.")
     until_safe(site)
 
 
@@ -262,11 +262,11 @@ def run():
         site.delta = site.nodes[3]
         failed = run_scenarios([
             the_plan_says_that_nothing_will_fail_over,
+            evict_fails_if_the_program_of_a_unit_does,
             the_loss_of_either_network_is_a_warning_about_corosync,
             a_device_that_cannot_work_is_refused_or_put_back,
             drain_keeps_the_only_majority,
             one_command_adds_the_device_to_the_running_cluster,
-            evict_fails_if_the_program_of_a_unit_does,
             drain_notices_a_dead_client_of_the_device,
             a_partition_leaves_one_server,
             the_survivor_of_either_node_stays_up,
