@@ -32,6 +32,9 @@ void unit_watch::watch_processes(const std::string& pids) {
                 report_.set(systemd_notices_within);
                 processes_.clear();
             });
+        } else if (!std::exchange(has_missed_process_, true)) {
+            // The program may have ended at once. Some units never have a main process.
+            report_.set(systemd_notices_within);
         }
     }
 }
@@ -40,6 +43,7 @@ void unit_watch::stop() {
     query_.cancel();
     processes_.clear();
     report_.cancel();
+    has_missed_process_ = false;
 }
 
 } // namespace lockstep::services

@@ -25,6 +25,7 @@ private:
     program_slot query_;
     std::list<daemon::watched_descriptor> processes_;
     daemon::loop_timer report_;
+    bool has_missed_process_ = false; // since the last stop
 };
 
 } // namespace lockstep::services
