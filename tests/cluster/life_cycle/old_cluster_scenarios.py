@@ -30,6 +30,7 @@ def megabytes_of(site):
 
 
 def a_pair_grows_with_its_smallest_disk(site):
+    has(site.gamma.run("lockstep", "grow", "db", "--yes", seconds=120), "xfs at /srv/db fills the device now")
     before = megabytes_of(site)
     refused(site.gamma, "lockstep", "grow", "db", "1G", "--yes", saying="is no logical volume")
     refused(site.gamma, "lockstep", "grow", "db", "+1G", "--yes", saying="the whole new size")
