@@ -42,7 +42,7 @@ def add_node_waits_for_a_node_that_is_not_online(it):
     until(lambda: it.status(it.alpha)["members"], "alpha is in its group")
     it.alpha.run("lockstep", "init")
     refused(it.alpha, "lockstep", "--wait", "1", "add-node", "beta", saying="beta has not joined")
-    with subprocess.Popen(it.alpha.command("lockstep", "--wait", "60", "add-node", "beta")) as waiting:
+    with subprocess.Popen(it.alpha.command("lockstep", "--wait", "60", "add-node", "beta"), stdout=subprocess.DEVNULL) as waiting:
         it.start_daemon(it.beta)
         same(waiting.wait(60 * SLOWNESS), 0)
     it.alpha.run("lockstep", "add-node", "gamma")  # two of three are a majority
