@@ -17,6 +17,7 @@
 #include "daemon/cli/lockstep_setup/actions/service_wait.hpp"
 #include "daemon/cli/lockstep_setup/commands/replica_plan.hpp"
 #include "daemon/cli/lockstep_setup/joining/certificate_plan.hpp"
+#include "daemon/cli/lockstep_setup/version_text.hpp"
 #include "daemon/cli/setup/interview.hpp"
 
 namespace lockstep::daemon {
@@ -299,6 +300,7 @@ private:
             })
             .and_then([this](apply::file_set files) {
                 final_ = std::move(files);
+                made_.notes.insert(made_.notes.begin(), difference_text(survey_.files, final_));
                 return try_on_nodes(final_, added_.empty() ? "" : name_);
             });
     }

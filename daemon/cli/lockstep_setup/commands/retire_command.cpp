@@ -19,6 +19,7 @@
 #include "daemon/cli/lockstep_setup/actions/service_files.hpp"
 #include "daemon/cli/lockstep_setup/actions/service_wait.hpp"
 #include "daemon/cli/lockstep_setup/commands/cluster_survey.hpp"
+#include "daemon/cli/lockstep_setup/version_text.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
 #include "daemon/cli/transfer/data_links.hpp"
 #include "kernel/base/local_time.hpp"
@@ -302,6 +303,7 @@ private:
                     on_nodes(others, "Remove what the other nodes have of them",
                              remove_service_files{name_, {recipe::links_file_of(name_)}},
                              if_offline::deferred)});
+                made_.notes.insert(made_.notes.begin(), difference_text(survey_.files, *last));
                 made_.notes.emplace_back(
                     "The disks keep their data and metadata. To free one: wipefs --all DISK && "
                     "blkdiscard --zeroout --length 1M DISK");

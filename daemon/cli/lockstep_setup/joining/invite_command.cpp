@@ -192,6 +192,7 @@ private:
             .and_then([&] { return survey_.check_online(nodes); })
             .and_then([&] { return edit(corosync_text_); })
             .and_then([&](const std::string& own) {
+                made_.notes.push_back(corosync_difference(corosync_text_, edit));
                 corosync_text_ = own;
                 return corosync_steps(members, fmt::format("Add {} to corosync.conf", node_), edit);
             })
