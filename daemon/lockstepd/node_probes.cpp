@@ -226,7 +226,11 @@ void node_probes::examine_node() {
         node_faults_.push_back(
             {"corosync", "",
              in_corosync().empty() ? "corosync does not run" : "corosync does not deliver messages",
-             "Run systemctl restart corosync there"});
+             in_corosync().empty() || env_.cluster.quorum.device.empty()
+                 ? "Run systemctl restart corosync there"
+                 : "It may be waiting for the quorum device. If that lasts longer than "
+                   "sync_timeout, "
+                   "run systemctl restart corosync there"});
     }
     std::ranges::copy(links_.poll(env_.cluster, in_corosync()), std::back_inserter(node_faults_));
     if (!env_.cluster.quorum.device.empty() && !reaches_device_ &&
