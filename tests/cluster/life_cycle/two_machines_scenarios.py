@@ -11,6 +11,7 @@ from harness.checks import SLOWNESS, expect, has, refused, same, until
 from harness.corosync import FEWER_TOKENS, TOKEN, Lines
 from harness.life_cycle import ADD, ends_well, invitation_for, new_site, report_of
 from harness.power_switch import AGENT, PowerSwitch
+from harness.programs import egress_filters
 from harness.runner import main, run_scenarios
 
 CONF = "/etc/corosync/corosync.conf"
@@ -185,11 +186,11 @@ def the_loser_never_serves_and_the_survivor_needs_no_device(site):
 
 def the_address_has_its_filter_after_a_reload_of_firewalld(site):
     with undisturbed(site) as node:
-        before = node.run("tc", "filter", "show", "dev", "eth0", "egress")
+        before = egress_filters.of(node)
         has(before, "lockstep")
         node.shell("firewall-offline-cmd --set-default-zone=trusted && systemctl start firewalld && "
                    "firewall-cmd --complete-reload && systemctl stop firewalld", seconds=120)
-        same(node.run("tc", "filter", "show", "dev", "eth0", "egress"), before)
+        same(egress_filters.of(node), before)
 
 
 def a_reinstalled_node_gets_the_keys_of_the_device(site):

@@ -5,6 +5,7 @@ import glob
 import os
 import re
 import subprocess
+import textwrap
 
 from harness import pages
 from harness.offline_cluster import OfflineCluster
@@ -152,8 +153,17 @@ def crm_lines(programs: Programs, text: str) -> str:
     return ""
 
 
+def role_variables(programs: Programs, text: str) -> str:
+    """The Ansible role has each variable, and its settings are valid."""
+    known = pages.content(f"{programs.tree}/conf/ansible/roles/lockstep/defaults/main.yml")
+    unknown = [each for each in re.findall(r"^\w+:", text, re.M) if f"\n{each}" not in known]
+    settings = re.search(r"^lockstep_settings: \|\n((?:  .*\n)+)", text, re.M)
+    return f"the role has no {unknown}" if unknown else in_braces(programs, textwrap.dedent(settings[1])) if settings else ""
+
+
 # What an example begins with, or has in it, and who reads it.
 KINDS = [
+    (r"\Alockstep_\w+:", role_variables),
     (r"\A(#.*\n)*(nodelist|totem|quorum) \{", corosync_conf),
     (r"\Atable inet", nftables_conf),
     (r"\A\[Interface\]", wireguard_conf),
