@@ -40,6 +40,7 @@ void service_progress::see(const cluster_status& cluster, const cluster_status::
                            instant now) {
     const auto replicas =
         resource != nullptr ? std::span(resource->replicas) : std::span<const replica>();
+    const bool is_wait_in_vain = resource != nullptr && waits_in_vain(cluster, *resource);
     std::string serving;
     bool is_busy = false;
     bool have_all_failed = !replicas.empty();
@@ -51,7 +52,7 @@ void service_progress::see(const cluster_status& cluster, const cluster_status::
             troubles_[each.node] = each.trouble;
         }
         is_busy |= !serving.empty() || each.services == "stopping" ||
-                   (each.services == "starting" && !waits_in_vain(cluster, *resource));
+                   (each.services == "starting" && !is_wait_in_vain);
         have_all_failed &= troubles_.contains(each.node) || is_no_candidate(cluster, each);
     }
     seen_at_ = now;
