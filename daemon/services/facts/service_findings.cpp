@@ -120,9 +120,10 @@ std::optional<finding> finding_of_state(const subject& service,
         fmt::format("{}{} not replicated", first,
                     data_paths.size() + written.size() > 1 ? " and further files, which are"
                                                            : ", which is"),
-        fmt::format("Move the data to {} while the service is stopped, and link their path "
-                    "there; or list what a failover may leave behind {}",
+        fmt::format("Move the data to {} {}; or list what a failover may leave behind {}",
                     service.mounts.empty() ? "a replicated file system" : service.mounts.front(),
+                    service.is_running ? "while the service is stopped, and link their path there"
+                                       : "on the Primary, and only then delete the old copy",
                     declaration(service, "local-files"))};
 }
 
