@@ -63,7 +63,8 @@ def drbdmeta(programs: Programs, *words: str) -> str:
     return done.stdout if "USAGE" in done.stdout or "nknown" in done.stdout else ""
 
 
-def drbdlinks(programs: Programs, verb: str) -> str:
+def drbdlinks(programs: Programs, *words: str) -> str:
+    verb, = words[2:] if words[0] == "-c" else words
     usage = programs.run("drbdlinks", "--help").stdout
     return "" if re.search(rf"^  {verb}  ", usage, re.M) else "no such command"
 
