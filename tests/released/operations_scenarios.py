@@ -1,7 +1,7 @@
 """What release 6c8715d7 was the first to store: a change's journal, a service's manifest, a doubt, the result of a
 rehearsal, the right of a survivor, and a takeover.
 
-    operations_scenarios.py STAGE                    prints TAP
+    operations_scenarios.py STAGE [--booted]         prints TAP; the option selects the service on booted nodes
     operations_scenarios.py STAGE --record RELEASE   makes the fixtures; STAGE is an installation of that release
 """
 
@@ -132,7 +132,7 @@ def the_service_goes_on(site):
     wanted = ["alpha", "beta", *["gamma"] * (site.change(site.gamma)["state"] == "finished")]
     until(lambda: site.good_copies("db") == wanted, f"the replicas are on {wanted}", 120)
     has_all_records()
-    report = json.loads(site.beta.run("lockstep", "rehearse", "db", "--last", "--json"))
+    report = json.loads(site.beta.run("lockstep", "rehearse", "db", "--node", "beta", "--last", "--json"))
     same((report["node"], report["result"]), ("beta", "passed"))
     # Without the recipe, only the manifest names the files of the service.
     site.on(site.nodes, lambda node: node.run("rm", "/etc/lockstep/recipes/records.conf"))
@@ -177,11 +177,9 @@ def run_all():
             if not (FIXTURES / sys.argv[3] / f"{record.__name__.removeprefix('record_')}.tar.xz").exists():
                 record(sys.argv[1], sys.argv[3])
         return 0
-    return run_scenarios([
-        a_released_survivor_goes_on_alone,
-        a_released_takeover_keeps_the_old_site_away,
-        a_released_journal_doubt_rehearsal_and_manifest_are_read,
-    ], sys.argv[1])
+    if sys.argv[2:] == ["--booted"]:
+        return run_scenarios([a_released_journal_doubt_rehearsal_and_manifest_are_read], sys.argv[1])
+    return run_scenarios([a_released_survivor_goes_on_alone, a_released_takeover_keeps_the_old_site_away], sys.argv[1])
 
 
 if __name__ == "__main__":

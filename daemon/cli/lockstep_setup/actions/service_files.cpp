@@ -17,6 +17,7 @@
 #include "daemon/cli/lockstep_setup/add_server.hpp"
 #include "daemon/cli/lockstep_setup/system_units.hpp"
 #include "daemon/cli/lockstep_setup/transaction/driver.hpp"
+#include "daemon/cli/recipe/service_manifest.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
 #include "daemon/config/resource_policy.hpp"
 #include "kernel/base/text_file.hpp"
@@ -25,13 +26,7 @@ namespace lockstep::daemon {
 
 namespace {
 
-struct manifest {
-    std::vector<std::string> files{};
-    std::vector<std::string> disabled{};
-    std::vector<std::string> packages{};
-
-    LOCKSTEP_FIELDS(manifest, files, disabled, packages)
-};
+using manifest = recipe::service_manifest;
 
 std::string manifest_file(const std::string& resource) {
     return fmt::format("/etc/lockstep/services/{}.json", resource);
