@@ -151,9 +151,12 @@ def routes_and_addresses_are_the_same_after_a_move(it, client):
 @scenario("pair")
 def a_service_address_that_returned_first_does_not_take_the_own_address_along(it, client):
     own = f"{it.alpha.address}/24"
-    it.alpha.shell(f"""set -e; ip address delete {ADDRESS}/24 dev eth0; ip address delete {own} dev eth0
-        ip address replace {ADDRESS}/24 dev eth0 valid_lft 3 preferred_lft 3; ip address add {own} dev eth0""")
-    expect("secondary" in it.alpha.run("ip", "address", "show", "to", it.alpha.address), "the order is as before")
+    # lockstep-address would correct the order before it is seen.
+    shown = it.alpha.shell(f"""set -e; guard=$(pidof lockstep-address); kill -STOP $guard
+        ip address delete {ADDRESS}/24 dev eth0; ip address delete {own} dev eth0
+        ip address replace {ADDRESS}/24 dev eth0 valid_lft 3 preferred_lft 3; ip address add {own} dev eth0
+        ip address show to {it.alpha.address}; kill -CONT $guard""")
+    expect("secondary" in shown, "the order is as before")
     it.until_redundant()
     it.gamma.run("lockstep", "evict", "r0")
     served_by(client, it.beta)
