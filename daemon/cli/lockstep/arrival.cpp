@@ -157,6 +157,7 @@ result<> await_arrivals_or_return(const std::string& node, const std::vector<arr
     online.what = verb::node_online;
     online.node = node;
     std::vector<arrival> anywhere;
+    anywhere.reserve(all.size());
     for (const arrival& each : all) {
         anywhere.push_back({each.resource});
     }

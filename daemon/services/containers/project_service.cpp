@@ -185,7 +185,7 @@ result<> project_service::stop() const {
     end_duties(settings_.resource);
     return engine_.list().and_then([this](const inventory& found) {
         const bool is_mounted = store_.device().has_value();
-        const result<> announced = is_mounted ? store_.announce(found.own) : result<>{};
+        result<> announced = is_mounted ? store_.announce(found.own) : result<>{};
         return engine_.run_for({"stop"}, those(found.own, &container::has_process))
             .and_then([&] { return announced; })
             .and_then([&] { return is_mounted ? store_.take(found.own) : result<>{}; });
@@ -194,7 +194,7 @@ result<> project_service::stop() const {
 
 result<> project_service::kill() const {
     end_duties(settings_.resource);
-    const result<> unmounted = store_.unmount_all();
+    result<> unmounted = store_.unmount_all();
     return engine_.list().and_then([&](const inventory& found) {
         for (const container& each : found.own) {
             if (!each.has_process() && each.exit_code != 0 && each.exit_code < 128) {

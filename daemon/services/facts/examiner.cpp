@@ -303,7 +303,7 @@ void examiner::review_files(const std::string& resource, service& its, storage_m
     });
     its.other_resources.clear();
     const auto locate = [&](const std::string& path) {
-        const location place = storages.of_path(path);
+        location place = storages.of_path(path);
         for (const std::string& each : place.resources) {
             if (!its.resources.contains(each)) {
                 its.other_resources.emplace(path, each);

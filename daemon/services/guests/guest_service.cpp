@@ -147,7 +147,7 @@ bool shut_down(const std::string& guest, std::chrono::seconds limit) {
 }
 
 result<> stop(const guest_settings& of) {
-    const result<> saved = save_disks(of);
+    result<> saved = save_disks(of);
     shut_down(of.guest, std::chrono::years(1));
     return saved;
 }

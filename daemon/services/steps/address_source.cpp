@@ -194,7 +194,7 @@ result<bool> follow_routes(address_set routed, const address_set& services,
     });
     bool remains = !routed.empty();
     for (const ip_address& each : destinations) {
-        const result<bool> added = add_host_route(each, services, local);
+        result<bool> added = add_host_route(each, services, local);
         if (!added) {
             return added;
         }

@@ -16,7 +16,7 @@ for place in $PLACES $MORE; do
     echo "${NAME:-}$place $(tr '\n' ' ' 2>/dev/null <"$place/notes")"
 done
 for peer in $PEERS; do
-    said=$(echo "$word" | nc -w 5 $(echo "$peer" | tr : ' '))
+    said=$(echo "$word" | nc -w 5 "${peer%:*}" "${peer#*:}")
     [ "${said%ok}" != "$said" ] || exit 1
     printf %s "${said%ok}"
 done

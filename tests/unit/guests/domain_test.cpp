@@ -50,7 +50,7 @@ void all_that_a_guest_uses_is_found_in_any_layout(void**) {
 }
 
 void a_disk_gets_the_whole_chain_of_its_copies(void**) {
-    const images moved = {{"/srv/b & c", "qcow2"}, {"/srv/a", "raw"}};
+    images moved = {{"/srv/b & c", "qcow2"}, {"/srv/a", "raw"}};
     for (const std::string& each :
          {disk_of("vda", "/b"), disk_of("vda", "/b", base),
           std::string(
