@@ -17,7 +17,14 @@ using json = nlohmann::json;
 // A text of the status names a step or a part, and then quotes a program behind a colon. The page
 // needs no login, and no mask finds every secret, so the page ends each text at that colon.
 void leave_out_output(std::string& text, std::size_t from = 0) {
-    text.resize(std::min(text.find(": ", from), text.size()));
+    const std::size_t colon = text.find(": ", from);
+    if (colon == std::string::npos) {
+        return;
+    }
+    // A colon in parentheses takes them with it.
+    const std::size_t opening = text.rfind(" (", colon);
+    const bool is_inside = opening != std::string::npos && text.find(')', opening) > colon;
+    text.resize(is_inside ? opening : colon);
 }
 
 // TIME r0 moved from alpha to beta: CAUSE (takeover ...)

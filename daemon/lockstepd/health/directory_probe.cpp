@@ -10,6 +10,16 @@ constexpr arbiter::instant probe_interval = 5 * supervision::second;
 constexpr const char* probe_script = R"(trap 'rm -f "$1" 2>/dev/null' EXIT
     dd if=/dev/zero of="$1" bs=4096 count=1 conv=fdatasync status=none)";
 
+namespace {
+
+// dd ends its complaint with the text of the error number.
+std::string reason_in(const std::string& complaint) {
+    const std::size_t colon = complaint.rfind(": ");
+    return colon == std::string::npos ? complaint : complaint.substr(colon + 2);
+}
+
+} // namespace
+
 const std::string& directory_probe::poll(arbiter::instant now) {
     speed_.note(is_writing_);
     // A late write is repeated at once, to tell a slow disk from a single stall.
@@ -31,7 +41,8 @@ const std::string& directory_probe::poll(arbiter::instant now) {
                     if (end.how.exit_code == 0) {
                         fault_.clear();
                     } else if (end.how.exit_code == 1) {
-                        fault_ = "lockstepd cannot write to " + path_ + " (" + end.how.text() + ")";
+                        fault_ = "lockstepd cannot write to " + path_ + " (" +
+                                 reason_in(end.how.text()) + ")";
                     }
                 });
     return fault_;
