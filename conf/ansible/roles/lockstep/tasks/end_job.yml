@@ -9,7 +9,10 @@
       kill "$pid"
       echo ended
     fi
-    while runs; do sleep 1; done
+    if runs && ! timeout 3600 tail --pid="$pid" -f /dev/null; then
+      echo "lockstep $kind (process $pid) still runs after an hour. Run the role again when it has ended." >&2
+      exit 1
+    fi
     rm -rf /run/lockstep-role /run/lockstep-invitations
   register: lockstep_ended
   changed_when: lockstep_ended.stdout == 'ended'
