@@ -274,8 +274,10 @@ void cluster_history::end_hold() {
 bool cluster_history::rests() {
     const arbiter::resource_record& record = cluster_.record();
     const instant now = world_.events.now();
-    // Whoever stands still has clients that go on when it wakes.
-    const bool awake = engine(1).awake_at() <= now && engine(2).awake_at() <= now;
+    // Whoever stands still has clients that go on when it wakes. A daemon can stand still for
+    // longer than its engine, and keeps its old view meanwhile.
+    const bool awake = engine(1).awake_at() <= now && engine(2).awake_at() <= now &&
+                       !cluster_.stands_still(1) && !cluster_.stands_still(2);
     return awake && record.primary && record.in_sync.size() == 2 && record.in_sync.contains(1) &&
            record.in_sync.contains(2) && world_.quiet() && cluster_.is_whole() &&
            cluster_.is_primary(*record.primary) && !cluster_.is_primary(3 - *record.primary) &&
