@@ -119,6 +119,11 @@ public:
     bool checkpoint_block_is_stored() const {
         return !block_is_wanted_ && !checkpoints_due_ && !storing_checkpoints();
     }
+    // A write of the block has failed, and no other one is under way or asked for.
+    bool checkpoint_block_is_overdue() const {
+        return checkpoints_due_ && !block_is_wanted_ && !storing_checkpoints() &&
+               (!super_writing_ || super_due_);
+    }
     // Writes the block to its place in a new layout, before a superblock refers to that layout.
     void copy_checkpoint_block(on_stored done);
     // The peers that the block on disk may name.

@@ -443,6 +443,13 @@ void rollback_point::settle() {
         marker("disk-lost-before-rollback-point");
         give_up(copy_state::disk_was_missing);
     }
+    // Usually the next superblock repeats a failed write of the counters, but it is held here.
+    each_attached(context_, [this](const volume& each, const auto&) {
+        if (step_ != step::idle && each.disk->checkpoint_block_is_overdue()) {
+            marker("rollback-point-after-failed-checkpoint");
+            each.disk->store_checkpoint_block();
+        }
+    });
     if (step_ != step::idle && !any_volume(context_, is_storing)) {
         finish_step();
     }
