@@ -31,6 +31,7 @@ struct disk_facts {
     std::uint32_t discard_unit = 0;
     std::uint32_t discard_offset = 0;
     bool zeroes_may_change = false; // see disk_properties
+    bool has_write_cache = true;    // likewise
 };
 
 class backing_disk;

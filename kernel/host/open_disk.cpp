@@ -31,6 +31,7 @@ struct found_disk {
     std::uint64_t discard_unit = 0;
     std::uint64_t discard_offset = 0;
     freed_blocks freed = freed_blocks::are_undefined;
+    bool has_write_cache = true; // also a file, and a disk of unknown kind
     std::string identity; // "block:7:3", "file:64769:131074": the same for all names of one disk
 };
 
@@ -41,14 +42,25 @@ std::uint64_t number_in(const std::string& path) {
     return file >> value ? value : 0;
 }
 
+// A partition has the queue of its disk.
+std::string queue_directory(dev_t device) {
+    const std::string own = sysfs_directory(device) / "";
+    return own + (std::ifstream(own + "partition").good() ? "../queue/" : "queue/");
+}
+
+bool has_write_cache(dev_t device) {
+    std::string mode;
+    std::getline(std::ifstream(queue_directory(device) + "write_cache"), mode);
+    return mode != "write through";
+}
+
 // The kernel punches a hole only into a disk that can write zeros by itself. Thin volumes and SATA
 // disks can't, and are to be told to discard. Requests are no larger than an extent of the activity
 // log: where that is less than a unit nothing would ever be freed.
 void examine_discards(dev_t device, found_disk& facts) {
     const std::string own = sysfs_directory(device) / "";
     facts.freed = freed_blocks_of(own);
-    const std::string queue =
-        own + (std::ifstream(own + "partition").good() ? "../queue/" : "queue/");
+    const std::string queue = queue_directory(device);
     constexpr std::uint64_t unit_max = 4U << 20U;
     if (number_in(queue + "discard_max_bytes") == 0) {
         return;
@@ -75,6 +87,7 @@ bool examine(int fd, const struct stat& what, found_disk& facts) {
         }
         facts.logical_block_bytes = static_cast<unsigned>(block);
         examine_discards(what.st_rdev, facts);
+        facts.has_write_cache = has_write_cache(what.st_rdev);
         facts.identity = "block:" + std::to_string(major(what.st_rdev)) + ":" +
                          std::to_string(minor(what.st_rdev));
         return true;
@@ -161,6 +174,7 @@ void open_disk_operation(keeper_job& job) {
     job.add_value(std::to_string(facts.discard_offset));
     const bool zeroes_may_change = facts.freed == freed_blocks::change_when_allocated;
     job.add_value(zeroes_may_change ? "zeroes-may-change" : "");
+    job.add_value(facts.has_write_cache ? "" : "write-through");
     if (zeroes_may_change) {
         job.log(log_severity::notice,
                 path + " lies in a thin pool that does not zero new chunks: zeroes are written in "

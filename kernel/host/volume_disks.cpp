@@ -35,6 +35,7 @@ disk_facts facts_of(const keeper_answer& answer) {
     facts.discard_offset = static_cast<std::uint32_t>(number(answer.values.at(5)));
     // The keeper of an earlier version, which outlives restart-engine, does not say.
     facts.zeroes_may_change = answer.values.size() > 6 && !answer.values[6].empty();
+    facts.has_write_cache = answer.values.size() <= 7 || answer.values[7] != "write-through";
     return facts;
 }
 
@@ -341,6 +342,7 @@ replica::disk_properties volume_disks::properties_of(const volume_disk& disk) co
     out.can_discard = data.can_discard;
     out.discard_unit = data.discard_unit;
     out.zeroes_may_change = data.zeroes_may_change;
+    out.has_write_cache = data.has_write_cache;
     out.internal_metadata = disk.metadata == nullptr;
     out.where = disk.location.where;
     out.index = disk.location.index;

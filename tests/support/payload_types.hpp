@@ -173,6 +173,7 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
     case recv_ack:
     case write_ack:
     case rs_write_ack:
+    case stable_ack:
     case superseded:
     case neg_ack:
     case neg_dreply:

@@ -37,8 +37,9 @@ struct io_request {
     // The replica's: parts still under way, and the first error.
     std::uint32_t parts_pending = 0;
     int first_error = 0;
-    bool is_commit = false; // see application/commit_predictor.hpp
-    bool is_direct = false; // see write_path::read_directly()
+    bool is_commit = false;  // see application/commit_predictor.hpp
+    bool is_durable = false; // likewise: the application's own FUA
+    bool is_direct = false;  // see write_path::read_directly()
     io_request* next = nullptr;
     io_sink* sink = nullptr;
 };

@@ -72,6 +72,9 @@ struct disk_properties {
     // A block that reads as zeroes may be unallocated, and then changes when its neighbour is
     // written: so on a thin pool that does not zero new chunks.
     bool zeroes_may_change = false;
+    // False: the kernel reports no volatile cache, so FUA costs nothing. It may be out of date, so
+    // no write's durability depends on it.
+    bool has_write_cache = true;
     bool internal_metadata = true;
     // Index word: internal, flexible external, or the number of a 128 MiB slot.
     enum class placement : std::uint8_t { internal, flexible, indexed } where = placement::internal;

@@ -48,6 +48,7 @@ struct peer_half : list_hook<in_epoch> {
     bool lacks_it = false;          // its bits were set because the peer does not get it
     bool may_set_in_sync = false;   // sent in a resync: WRITE_ACK may call the block in sync
     bool settles_block = false;     // the peer has it, in a resync, and our disk not yet
+    bool is_stable = false;         // STABLE_ACK: a flush would add nothing there
     bool counted_in_flight = false; // see congestion
     instant sent_at = 0;
     std::uint64_t position = 0; // see peer_acks
@@ -180,6 +181,7 @@ struct peer_request : list_hook<in_waiting>, list_hook<in_volume> {
     std::uint32_t flags = 0; // wire::data_flag
     bool thin = false;       // RS_THIN_REQ
     bool failed = false;
+    bool is_stable = false; // once it is done, a flush adds nothing: see peer_writes::submit()
     // This node has counted the write as received, so it must reach the disk without the link too.
     bool is_counted = false;
     // A resync write with this function calls it instead of sending RS_WRITE_ACK.

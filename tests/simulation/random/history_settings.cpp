@@ -172,6 +172,9 @@ history_settings draw_settings(random_source& random, const run_options& given) 
     if (given.large) {
         drawn.node.act_large(apart);
     }
+    if (given.caches) {
+        drawn.node.draw_caches(apart);
+    }
     if (given.story == "takeover") {
         drawn.node.disk.fencing = options::fencing::resource_and_stonith;
         drawn.node.net.protocol = options::protocol::c;

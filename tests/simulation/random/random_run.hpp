@@ -27,6 +27,7 @@ struct run_options {
     bool wide = false;
     bool large = false;   // write-intent marks come and go all the time
     bool commits = false; // clients often flush after a single write
+    bool caches = false;  // some disks have no cache, or say so
     bool growing = false;
     bool commands = false;
     bool recovering = false;

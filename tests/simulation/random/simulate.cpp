@@ -54,7 +54,7 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 28> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 29> flags = {{
         {options.all_faults, "--all-faults"},
         {options.primaries, "--primaries"},
         {options.partial, "--partial"},
@@ -68,6 +68,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         {options.wide, "--wide"},
         {options.large, "--large"},
         {options.commits, "--commits"},
+        {options.caches, "--caches"},
         {options.growing, "--growing"},
         {options.commands, "--commands"},
         {options.recovering, "--recovering"},
@@ -151,6 +152,7 @@ int main(int argc, char** argv) try {
         ->needs("--wide")
         ->excludes("--cluster", "--maintenance", "--partial");
     app.add_flag("--commits", options.commits, "clients often flush after a single write");
+    app.add_flag("--caches", options.caches, "some disks have no cache, or only say so");
     app.add_flag("--growing", options.growing, "the disks become larger now and then");
     app.add_flag("--commands", options.commands, "administrators type one after the other");
     app.add_flag("--indirect", options.indirect,

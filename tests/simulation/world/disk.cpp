@@ -151,7 +151,7 @@ void disk::schedule(const pending& which) {
     }
     const instant shortest = 20'000;
     const instant longest = std::max(faults.latency_max, shortest + 1);
-    const bool flush = which.request->op == operation::flush;
+    const bool flush = has_cache && (which.request->op == operation::flush || which.request->fua);
     events_.after(random_.between(shortest, longest) + (flush ? faults.flush_latency : 0),
                   [this, id = which.id] { finish(id); });
 }
@@ -218,7 +218,7 @@ void disk::finish(std::uint64_t id) {
             harden(ended.stamp);
         }
     } else {
-        apply(request, request.fua && !sabotage.ignore_fua && !fails, fails);
+        apply(request, (!has_cache || (request.fua && !sabotage.ignore_fua)) && !fails, fails);
         ++writes_ended_;
     }
     ++stamp_;

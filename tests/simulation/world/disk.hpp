@@ -33,7 +33,7 @@ struct disk_faults {
     bool hung = false; // no request ends
     bool lies = false; // the next flush ends well, and makes nothing certain
     instant latency_max = 2'000'000;
-    instant flush_latency = 0;    // besides the latency that all requests have
+    instant flush_latency = 0;    // of a flush, and of FUA; all requests have the other one too
     bool spares_metadata = false; // from the errors by permille
 
     bool any() const {
@@ -77,6 +77,7 @@ public:
     std::uint64_t flushes = 0; // that have ended
     // Another size, nobody is told; what lies beyond a smaller one is kept.
     void grow(std::uint64_t sectors);
+    bool has_cache = true; // without one, each write is durable when it ends
     disk_faults faults;
     disk_sabotage sabotage;
     disk_counters counters; // requests submitted

@@ -28,6 +28,7 @@ node::node(event_queue& events, random_source& random, unsigned side, const node
     for (volume_number number = 0; number < settings.volumes; ++number) {
         backing_pair made;
         made.data = std::make_shared<disk>(events, random, settings.device_sectors);
+        made.data->has_cache = (settings.without_cache >> side & 1U) == 0;
         made.metadata =
             settings.external_metadata ? std::make_shared<disk>(events, random, 4096) : made.data;
         disks_.push_back(made);
@@ -240,6 +241,7 @@ replica::disk_properties node::properties_now(volume_number volume) {
     properties.can_discard = true;
     properties.discard_unit = settings_.discard_unit;
     properties.zeroes_may_change = settings_.zeroes_may_change;
+    properties.has_write_cache = (settings_.reporting_no_cache >> side_ & 1U) == 0;
     properties.internal_metadata = !settings_.external_metadata;
     properties.where = settings_.external_metadata ? replica::disk_properties::placement::flexible
                                                    : replica::disk_properties::placement::internal;

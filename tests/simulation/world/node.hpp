@@ -37,6 +37,10 @@ struct node_settings {
     std::uint32_t block_bytes = 512; // of the disks
     std::uint32_t discard_unit = 0;  // see disk_properties
     bool zeroes_may_change = false;  // likewise
+    // Masks of nodes: their disks have no cache, and they tell the engine so. The second may be
+    // wrong, because a cache can be switched on after the attach.
+    std::uint32_t without_cache = 0;
+    std::uint32_t reporting_no_cache = 0;
     std::uint32_t peer_pool_bytes = 4U << 20U;
     std::uint32_t read_lease_ms = 500;
     std::uint32_t log_slots_max = UINT32_MAX;
@@ -46,6 +50,14 @@ struct node_settings {
     std::uint32_t checksum_blocks_min = 16384;
     std::uint8_t commit_pattern = replica::default_commit_pattern;
     replica::remote_log_policy remote_log;
+
+    // For --caches. `disk-flushes no` is right only where no disk loses its cache.
+    void draw_caches(random_source& random) {
+        const auto any_nodes = [&random] { return static_cast<std::uint32_t>(random.below(64)); };
+        without_cache = random.percent(40) ? ~0U : any_nodes();
+        reporting_no_cache = random.percent(60) ? without_cache | any_nodes() : any_nodes();
+        disk.disk_flushes = without_cache != ~0U || random.percent(50);
+    }
 
     // For --large: a small device behaves like one that is much larger than the activity log.
     void act_large(random_source& random) {

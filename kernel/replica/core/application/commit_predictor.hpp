@@ -3,6 +3,9 @@
 //
 // A flush is skipped only if an earlier flush has covered all writes but one, and that one has
 // succeeded with FUA. A wrong prediction therefore costs one FUA and no durability.
+//
+// The application's own FUA writes, such as a journal's commit records, need no flush. They do not
+// count as writes here.
 #pragma once
 
 #include <cstdint>
@@ -24,13 +27,20 @@ public:
         ++writes_;
         ++open_;
     }
-    // False: the flush has nothing to do, and ended() is not called for it.
-    bool flush_begins() {
+    void durable_write_begins() { has_durable_write_ = true; }
+    void durable_write_ended(bool has_succeeded) {
+        coverage_ = has_succeeded ? coverage_ : coverage::unknown;
+    }
+    // `is_expected`: a write in its place would have got FUA. False: the flush has nothing to do,
+    // and ended() is not called for it.
+    bool flush_begins(bool is_expected) {
         const std::uint64_t writes = std::exchange(writes_, 0);
-        if (writes != 0) {
-            history_ = static_cast<std::uint8_t>(history_ << 1U | (writes == 1 ? 1U : 0U));
+        const bool has_durable_write = std::exchange(has_durable_write_, false);
+        if (writes != 0 || has_durable_write) {
+            history_ = static_cast<std::uint8_t>(history_ << 1U | (writes <= 1 ? 1U : 0U));
         }
-        if (writes == 1 && coverage_ == coverage::complete) {
+        if (coverage_ == coverage::complete &&
+            (writes == 1 || (has_durable_write && is_expected))) {
             return false;
         }
         coverage_ = open_++ == 0 ? coverage::pending : coverage::unknown;
@@ -50,9 +60,10 @@ private:
     enum class coverage : std::uint8_t { unknown, pending, complete };
 
     std::uint8_t pattern_;
-    std::uint8_t history_ = 0; // a set bit is an interval with exactly one write
+    std::uint8_t history_ = 0; // a set bit is an interval with at most one write
     coverage coverage_ = coverage::unknown;
-    std::uint64_t writes_ = 0; // since the last flush began
+    std::uint64_t writes_ = 0;       // since the last flush began
+    bool has_durable_write_ = false; // likewise
     std::uint32_t open_ = 0;
 };
 

@@ -152,7 +152,9 @@ void write_path::io_part_done(io_request& request, int error) {
     if (--request.parts_pending == 0) {
         if (volume* target = context_.find(request.volume)) {
             --target->counters.application;
-            if (request.op != io_request::operation::read) {
+            if (request.op != io_request::operation::read && request.is_durable) {
+                target->commits.durable_write_ended(request.first_error == 0);
+            } else if (request.op != io_request::operation::read) {
                 target->commits.ended(request.first_error == 0);
             }
         }

@@ -20,25 +20,37 @@ constexpr unsigned id_index_bits = 20;
 bool gains_by_fua(const volume& target) {
     bool has_peer = false;
     bool waits_for_peer = false;
-    for (const peer* each : target.context.peers) {
-        if (each->link.up &&
-            (!each->handshake.peer_is_lockstep() || each->net.allow_two_primaries)) {
+    bool flushes_peer = false;
+    for (const peer_volume* there : target.at) {
+        const peer& each = there->peer;
+        if (!each.link.up) {
+            continue;
+        }
+        if (!each.handshake.peer_is_lockstep() || each.net.allow_two_primaries) {
             return false;
         }
-        has_peer |= each->link.up;
-        waits_for_peer |= each->link.up && each->net.protocol == options::protocol::c;
+        const bool is_awaited = each.net.protocol == options::protocol::c;
+        has_peer = true;
+        waits_for_peer |= is_awaited;
+        flushes_peer |= is_awaited && !there->answers_stable && sends_data(there->state);
     }
-    return target.options.disk_flushes && (waits_for_peer || !has_peer);
+    const bool has_cache =
+        target.has_disk() && target.options.disk_flushes && target.disk->properties.has_write_cache;
+    return flushes_peer || (has_cache && (waits_for_peer || !has_peer));
 }
 
 // False: the request is a flush that has nothing to do.
 bool predict_commit(volume& target, io_request& request) {
-    request.is_commit = request.op == io_request::operation::write &&
-                        target.commits.expects_commit() && gains_by_fua(target);
+    const bool is_expected = target.commits.expects_commit() && gains_by_fua(target);
+    request.is_commit = is_expected && request.op == io_request::operation::write && !request.fua;
+    request.is_durable =
+        request.fua && request.op == io_request::operation::write && gains_by_fua(target);
     if (request.op == io_request::operation::flush) {
-        return target.commits.flush_begins();
+        return target.commits.flush_begins(is_expected);
     }
-    if (request.op != io_request::operation::read) {
+    if (request.is_durable) {
+        target.commits.durable_write_begins();
+    } else if (request.op != io_request::operation::read) {
         target.commits.write_begins(request.is_commit);
     }
     return true;

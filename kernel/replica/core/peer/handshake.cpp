@@ -63,12 +63,12 @@ void handshake::link_established(bool resolve_conflicts) {
     peer_.security.link_established();
     phase_ = phase::features;
     deadline_.arm(context_.now() + patience());
-    own_rules_ = rule_follows_backlog | rule_survivor_counts | rule_unbroken_sync |
-                 rule_stayed_disk | rule_never_synced | rule_unchanged_side |
-                 rule_checks_integrity | rule_knows_mesh | rule_knows_mixed |
-                 rule_compares_security | rule_knows_use_notice | rule_compares_blocks |
-                 rule_holds_remote_log | rule_decompresses | rule_knows_lag_notice |
-                 rule_knows_copy_notice | context_.plane->links.offered_rules(peer_);
+    own_rules_ =
+        rule_follows_backlog | rule_survivor_counts | rule_unbroken_sync | rule_stayed_disk |
+        rule_never_synced | rule_unchanged_side | rule_checks_integrity | rule_knows_mesh |
+        rule_knows_mixed | rule_compares_security | rule_knows_use_notice | rule_compares_blocks |
+        rule_holds_remote_log | rule_decompresses | rule_knows_lag_notice | rule_knows_copy_notice |
+        rule_knows_stable_ack | context_.plane->links.offered_rules(peer_);
     peer_.offer.send({context_.incarnation, peer_.lease.offered_ms(), own_rules_});
 }
 

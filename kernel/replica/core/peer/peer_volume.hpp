@@ -115,6 +115,7 @@ struct peer_volume {
     // The peer's cache may hold writes that no open epoch covers: from an earlier connection, from
     // the time when our disk counted, or from its own time as Primary.
     bool may_cache_writes = false;
+    bool answers_stable = false; // the last answer to a write was STABLE_ACK
     // Writes that the peer has not acknowledged with their epoch.
     std::uint64_t application_in_flight_sectors = 0;
     std::uint32_t sequence = 0;      // of our DATA and acks

@@ -303,7 +303,15 @@ void peer_writes::begin_flush(peer_request& flush) {
     }
 }
 
+// A write that is stable when it ends spares the sender's flush its round trip. A disk without a
+// cache gets FUA for that, which is free, and keeps the promise if a cache is switched on.
 void peer_writes::submit(peer_request& write) {
+    const volume& own = write.target->own;
+    write.is_stable = (write.flags & data_flag::send_write_ack) != 0 &&
+                      (!own.options.disk_flushes || !own.disk->properties.has_write_cache) &&
+                      peer_.link.rules.checks_integrity && !peer_.net.allow_two_primaries &&
+                      peer_.handshake.peer_knows(rule_knows_stable_ack);
+    write.flags |= write.is_stable && own.options.disk_flushes ? data_flag::fua : 0;
     for (peer_volume* each : write.target->own.at) {
         each->pace.throttle().application_used(write.sectors());
     }
@@ -344,7 +352,9 @@ void peer_writes::done(peer_request& write, int error) {
         }
         const command ack_in_sync =
             peer_.link.rules.has_resync_ids() ? command::write_ack_in_sync : command::rs_write_ack;
-        peer_.requests.send_ack(write, in_sync ? ack_in_sync : command::write_ack);
+        peer_.requests.send_ack(write, in_sync           ? ack_in_sync
+                                       : write.is_stable ? command::stable_ack
+                                                         : command::write_ack);
         if (in_sync) {
             peer_.resync.check_finished(target);
         }

@@ -357,6 +357,7 @@ bool receiver::acknowledgement(command code, peer_volume& target, const wire::bl
         [[fallthrough]];
     case command::recv_ack:
     case command::write_ack:
+    case command::stable_ack:
     case command::superseded:
     case command::retry_write:
         peer_.sent.acknowledged(target.own, code, ack);

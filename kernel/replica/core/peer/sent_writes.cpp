@@ -106,6 +106,7 @@ void sent_writes::send(app_request& write, bool own_disk_counts) {
     }
     peer_.congestion.entered(write);
     half.net = net_part::queued;
+    half.is_stable = false;
     half.sent_at = context_.now();
     const bool resyncing = is_running(there.state.connection);
     half.may_set_in_sync = resyncing;
@@ -250,6 +251,7 @@ void sent_writes::acknowledged(volume& target, command code, const wire::block_a
     if (half.ack != wanted_ack::none) {
         --peer_.of(target).counters.net_pending;
     }
+    half.is_stable = peer_.of(target).answers_stable = code == command::stable_ack;
     switch (code) {
     case command::neg_ack:
         write->was_refused = true;

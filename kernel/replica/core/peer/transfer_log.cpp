@@ -68,6 +68,21 @@ void transfer_log::add(app_request& write) {
     write.at[peer_.id].of = open;
     write.at[peer_.id].net_done = false;
     open->requests.push_back(write);
+    if (write.completed) {
+        note_unstable(*open);
+    }
+}
+
+void transfer_log::note_unstable(const epoch& which) {
+    if (!newest_unstable_ || static_cast<std::int32_t>(which.number - *newest_unstable_) > 0) {
+        newest_unstable_ = which.number;
+    }
+}
+
+// Such a flush finds the peer as it is when all epochs are acknowledged.
+bool transfer_log::is_stable_for(const app_request& flush) const {
+    return !newest_unstable_ && peer_.of(*flush.target).answers_stable && peer_.link.up &&
+           !peer_.net.allow_two_primaries && epochs_.front()->link_serial == peer_.link.serial;
 }
 
 void transfer_log::close_current() {
@@ -94,7 +109,11 @@ void transfer_log::hurry() {
 }
 
 void transfer_log::completed(app_request& write) {
-    if (write.at[peer_.id].of != nullptr && write.at[peer_.id].of == epochs_.back()) {
+    const peer_half& half = write.at[peer_.id];
+    if (half.of != nullptr && !half.is_stable) {
+        note_unstable(*half.of);
+    }
+    if (half.of != nullptr && half.of == epochs_.back()) {
         close_current();
     }
 }
@@ -117,6 +136,9 @@ void transfer_log::join_conflicted() {
         if (each->conflicted && each->barrier_sent && each->requests.empty()) {
             next.flushes.append(each->flushes);
             next.waiting.insert(next.waiting.end(), each->waiting.begin(), each->waiting.end());
+            if (newest_unstable_ == each->number) {
+                note_unstable(next);
+            }
             epochs_.remove(*each);
             pool_.give_back(*each);
         }
@@ -159,7 +181,7 @@ void transfer_log::queue_ran_dry() {
 bool transfer_log::wait_for_all(app_request& flush) {
     close_current();
     epoch* last = epochs_.back();
-    if (last == nullptr || last->writes == 0) {
+    if (last == nullptr || last->writes == 0 || is_stable_for(flush)) {
         return false;
     }
     last->flushes.push_back(flush);
@@ -243,6 +265,9 @@ void transfer_log::retire(epoch& which, const for_write& on_stable) {
         peer_.sent.flush_reached_peer(*flush, true);
     }
     end_waits(which);
+    if (newest_unstable_ == which.number) {
+        newest_unstable_.reset();
+    }
     epochs_.remove(which);
     pool_.give_back(which);
     if (std::exchange(room_wanted_, false)) {
@@ -262,6 +287,7 @@ void transfer_log::give_up_peer() {
         }
         pool_.give_back(*oldest);
     }
+    newest_unstable_.reset();
     pool_.shrink();
     for (auto& [number, each] : context_.volumes) {
         write_conflicts::give_up_postponed(*each);
@@ -330,6 +356,7 @@ void transfer_log::send_again(const for_write& send) {
     request_list flushes(peer_.id);
     request_list received(peer_.id);
     unsent_ = nullptr;
+    newest_unstable_.reset();
     bool some_lost = false;
     while (epoch* oldest = old.pop_front()) {
         bool some_completed = false;
@@ -399,6 +426,7 @@ void transfer_log::send_empty_writes(request_list& received) {
         send_barriers(&open);
         ++open.writes;
         open.covers_earlier = true;
+        note_unstable(open);
         for (app_request* write : received) {
             if (write->target == each.get()) {
                 received.remove(*write);

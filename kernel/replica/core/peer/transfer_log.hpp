@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <vector>
 
 #include "kernel/replica/api/timers.hpp"
@@ -96,7 +97,8 @@ public:
     void lost_conflict(app_request& write);
     // Nothing is left to send: barriers of closed epochs go out.
     void queue_ran_dry();
-    // A flush is done when everything sent so far is acknowledged. False: nothing is outstanding.
+    // A flush is done when everything sent so far is acknowledged. False: nothing is outstanding,
+    // or the peer has called each completed write stable.
     bool wait_for_all(app_request& flush);
     // Calls `then` when that is so, or when the link is lost.
     void when_acknowledged(std::function<void()> then);
@@ -137,6 +139,8 @@ private:
     void send_empty_writes(request_list& received);
     epoch& current();
     bool may_put_off() const;
+    void note_unstable(const epoch& which);
+    bool is_stable_for(const app_request& flush) const;
     void retire(epoch& which, const for_write& on_stable);
     void join_conflicted();
     void end_waits(epoch& which);
@@ -149,6 +153,8 @@ private:
     epoch* unsent_ = nullptr; // the oldest whose barrier has not been sent
     timer put_off_;           // ends the waiting of barriers for a next write
     std::uint32_t next_number_ = 0;
+    // The number of the newest epoch with a completed write that the peer's cache may hold.
+    std::optional<std::uint32_t> newest_unstable_;
     instant last_progress_ = 0;
     bool room_wanted_ = false;
 };

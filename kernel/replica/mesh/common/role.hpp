@@ -44,8 +44,8 @@ struct leader_volume {
     std::uint64_t committed_generation = 0;
     // The last generations that were made after the served one.
     std::array<std::uint64_t, 8> unserved_generations{};
-    std::uint64_t completed_writes = 0;
-    std::uint64_t flushed_writes = 0; // never more than completed_writes
+    std::uint64_t completed_writes = 0; // without FUA
+    std::uint64_t flushed_writes = 0;   // never more than completed_writes
     // The writes up to this position of the stream may reach a member after its replica set.
     std::uint64_t overtaken_through = 0;
     // A read that began before this time may complete.

@@ -152,11 +152,8 @@ void start_flush(app_request& flush) {
 }
 
 static void count_completed(leader_volume& led, const app_request& request) {
-    // The flush after such a write may be skipped.
-    if (request.parent->is_commit && led.flushed_writes == led.completed_writes) {
-        ++led.flushed_writes;
-    }
-    led.completed_writes += request.is_write() ? 1 : 0;
+    // A write with FUA needs no flush, and the one after it may be skipped.
+    led.completed_writes += request.is_write() && !request.fua ? 1 : 0;
     led.flushed_writes = std::max(led.flushed_writes, request.is_write() ? 0 : request.position);
 }
 
