@@ -148,6 +148,7 @@ constexpr std::array rows{
     row{c::lag_notice, "LAG_NOTICE", place::meta, 16, tail::none, with_integrity},
     row{c::copy_notice, "COPY_NOTICE", place::data, 16, tail::none, with_integrity},
     row{c::stable_ack, "STABLE_ACK", place::meta, 24, tail::none, with_integrity},
+    row{c::log_hint, "LOG_HINT", place::data, 16, tail::none, with_integrity},
     row{c::initial_meta, "INITIAL_META", place::fresh, 0},
     row{c::initial_data, "INITIAL_DATA", place::fresh, 0},
     row{c::connection_features, "CONNECTION_FEATURES", place::data, 72},

@@ -118,6 +118,7 @@ enum class command : std::uint16_t {
     lag_notice = 0x4c1c,
     copy_notice = 0x4c1d,
     stable_ack = 0x4c1e,
+    log_hint = 0x4c1f,
     initial_meta = 0xfff1,
     initial_data = 0xfff2,
     connection_features = 0xfffe,

@@ -185,6 +185,7 @@ auto with_payload_type(wire::command code, Visitor&& visit) {
     case retry_write:
         return visit(payload_type<wire::block_ack>{});
     case out_of_sync:
+    case log_hint:
     case rs_deallocated:
         return visit(payload_type<wire::block_range>{});
     case barrier:

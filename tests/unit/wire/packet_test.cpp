@@ -226,7 +226,7 @@ void every_command_has_a_name_and_a_socket(void**) {
         command::use_notice,       command::rs_equal_blocks,    command::rs_compare_request,
         command::remote_log_order, command::remote_log_receipt, command::remote_log_ranges,
         command::frames_follow,    command::lag_notice,         command::copy_notice,
-        command::security_notice,  command::stable_ack};
+        command::security_notice,  command::stable_ack,         command::log_hint};
     for (unsigned value = 0; value <= UINT16_MAX; ++value) {
         const command code{static_cast<std::uint16_t>(value)};
         const bool listed = std::ranges::count(support::all_commands, code) +

@@ -26,6 +26,20 @@ bool lacks_trim(const peer* other) {
     return other->link.up && !other->handshake.before_parameters() && !other->link.rules.has_trim();
 }
 
+// The Secondaries of a mesh have logs too. They store the extent while this node does, so that the
+// write waits for one transaction and not for two.
+void announce_miss(const volume& target, const wire::block_range& write) {
+    for (const peer_volume* each : target.at) {
+        peer& remote = each->peer;
+        if (remote.link.up && remote.link.rules.is_mesh && remote.link.rules.checks_integrity &&
+            remote.handshake.peer_knows(rule_knows_log_hint) && sends_data(each->state) &&
+            remote.net.protocol == options::protocol::c &&
+            target.context.memory.peer.available(buffer_pool::smallest)) {
+            remote.link.send(channel::data, target.number, wire::command::log_hint, write);
+        }
+    }
+}
+
 } // namespace
 
 void write_path::start_write(app_request& write) {
@@ -82,6 +96,9 @@ void write_path::enter_log(app_request& write) {
     const std::uint32_t extent = activity_log::extent_of_sector(write.sector);
     const auto begun = target.disk->enter_log(extent, extent);
     write.by_intent = begun.by_intent;
+    if (begun.grant != activity_log::grant::full) {
+        target.disk->log_ahead_of(write.sector, write.sectors());
+    }
     switch (begun.grant) {
     case activity_log::grant::active:
         write.extent_held = true;
@@ -92,6 +109,9 @@ void write_path::enter_log(app_request& write) {
         write.ticket = begun.ticket;
         target.waiting_log.push_back(write);
         target.disk->pump_log();
+        if (target.disk->log->references(extent) == 1) {
+            announce_miss(target, {write.sector, write.size, 0});
+        }
         return;
     case activity_log::grant::full:
         target.waiting_slot.push_back(write);

@@ -70,6 +70,31 @@ void activity_log::remove(list& from, index at) {
     --from.count;
 }
 
+void activity_log::enter_idle(index at) {
+    slots_[at].state = slot_state::idle;
+    slots_[at].idle_since = ++releases_;
+    push_back(idle_, at);
+}
+
+void activity_log::leave_idle(index at) {
+    flushed_idle_ -= slots_[at].idle_since <= flushed_mark_ ? 1 : 0;
+    remove(idle_, at);
+}
+
+void activity_log::flushed(std::uint64_t mark) {
+    flushed_mark_ = std::max(flushed_mark_, mark);
+    flushed_idle_ = 0;
+    for (index at = idle_.head; at != nil && slots_[at].idle_since <= flushed_mark_;
+         at = slots_[at].next) {
+        ++flushed_idle_;
+    }
+}
+
+bool activity_log::wants_flush() const {
+    const std::uint32_t quarter = std::max(slots() / 4, 1U);
+    return free_.count + flushed_idle_ < quarter && idle_.count - flushed_idle_ >= quarter;
+}
+
 void activity_log::refer(index at) {
     slot& it = slots_[at];
     if (it.references++ != 0) {
@@ -77,7 +102,7 @@ void activity_log::refer(index at) {
     }
     ++used_;
     if (it.state == slot_state::idle) {
-        remove(idle_, at);
+        leave_idle(at);
         it.state = slot_state::used;
     }
 }
@@ -90,8 +115,7 @@ bool activity_log::release(index at) {
     }
     --used_;
     if (it.state == slot_state::used) {
-        it.state = slot_state::idle;
-        push_back(idle_, at);
+        enter_idle(at);
     }
     return true;
 }
@@ -106,13 +130,14 @@ std::uint64_t activity_log::ticket_for_change() {
 }
 
 void activity_log::assign(std::uint32_t extent) {
-    list& source = free_.count != 0 ? free_ : idle_;
-    const index at = source.head;
+    const index at = free_.count != 0 ? free_.head : idle_.head;
     LOCKSTEP_CHECK(at != nil);
-    remove(source, at);
     slot& it = slots_[at];
     if (it.state == slot_state::idle) {
+        leave_idle(at);
         hash_remove(at);
+    } else {
+        remove(free_, at);
     }
     it.extent = extent;
     it.state = slot_state::pending;
@@ -171,7 +196,7 @@ bool activity_log::end(std::uint32_t first, std::uint32_t last) {
 void activity_log::evict_idle() {
     while (idle_.count != 0) {
         const index at = idle_.head;
-        remove(idle_, at);
+        leave_idle(at);
         hash_remove(at);
         slots_[at].extent = format::al_free;
         slots_[at].state = slot_state::pending;
@@ -193,6 +218,7 @@ activity_log::transaction activity_log::prepare_transaction(byte_span block) {
     }
     std::uint32_t changes = 0;
     std::uint32_t evictions = 0;
+    bool needs_flush = false;
     while (pending_.count != 0 && slots_[pending_.head].ticket == under_way_ticket_) {
         const index at = pending_.head;
         remove(pending_, at);
@@ -201,9 +227,12 @@ activity_log::transaction activity_log::prepare_transaction(byte_span block) {
         updates_[changes++] = {static_cast<std::uint16_t>(at), slots_[at].extent};
         if (committed_extents_[at] != format::al_free) {
             evicted_[evictions++] = committed_extents_[at];
+            needs_flush |= slots_[at].idle_since > flushed_mark_;
         }
     }
-    return build(block, changes, evictions);
+    transaction made = build(block, changes, evictions);
+    made.needs_flush = needs_flush;
+    return made;
 }
 
 activity_log::transaction activity_log::build(byte_span block, std::uint32_t changes,
@@ -242,9 +271,9 @@ bool activity_log::commit_transaction() {
             push_back(free_, at);
             continue;
         }
-        it.state = it.references != 0 ? slot_state::used : slot_state::idle;
-        if (it.state == slot_state::idle) {
-            push_back(idle_, at);
+        it.state = slot_state::used;
+        if (it.references == 0) {
+            enter_idle(at);
         }
     }
     committed_ = under_way_ticket_;

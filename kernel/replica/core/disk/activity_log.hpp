@@ -8,7 +8,7 @@
 //                                    full: no slot is free; try again when end() returned true
 //     while transaction_needed():    (one at a time)
 //         t = prepare_transaction(block)
-//         flush the data device if t.evicted is not empty, store the bitmap pages of t.evicted,
+//         flush the data device if t.needs_flush, store the bitmap pages of t.evicted,
 //         write block to ring block t.ring_block, flushed
 //         commit_transaction()
 //     end(first, last)               when the write is done everywhere it had to be
@@ -27,6 +27,9 @@
 //
 // A slot that is given to a new extent forgets the old one at once for begin(), but the context
 // part of transactions goes on naming the old one until the change is committed.
+//
+// An extent that was idle when a flush began needs no further flush before its eviction. The caller
+// flushes in the background when few such extents are left, so that a miss costs one write.
 //
 // Fairness is the caller's: refused (full) writes wait in a queue, and nobody behind calls begin()
 // while somebody in front waits. Nothing is allocated after construction.
@@ -83,7 +86,15 @@ public:
         // Extents that the log forgets, valid until the next prepare: their bitmap pages must be
         // stored, and the data they protected flushed, before the block is written.
         std::span<const std::uint32_t> evicted;
+        bool needs_flush = false; // some of them were written since the last flush
     };
+
+    // Stands for the extents that are idle now. Pass it to flushed() after a flush that begins
+    // later.
+    std::uint64_t idle_mark() const { return releases_; }
+    void flushed(std::uint64_t mark);
+    // Misses would soon need a flush, and one flush now would spare them that.
+    bool wants_flush() const;
 
     // Something waits for a transaction, and none is under way.
     bool transaction_needed() const;
@@ -132,6 +143,7 @@ private:
         index next = nil;
         index hash_next = nil;
         std::uint64_t ticket = 0;
+        std::uint64_t idle_since = 0; // `releases_` when it last became idle
         slot_state state = slot_state::free;
     };
 
@@ -147,6 +159,8 @@ private:
     void hash_remove(index at);
     void push_back(list& to, index at);
     void remove(list& from, index at);
+    void enter_idle(index at);
+    void leave_idle(index at);
     void refer(index at);
     bool release(index at);
     void assign(std::uint32_t extent);
@@ -166,6 +180,9 @@ private:
     std::uint32_t next_transaction_;
     std::uint16_t context_first_ = 0;
     std::uint32_t used_ = 0;
+    std::uint64_t releases_ = 0;
+    std::uint64_t flushed_mark_ = 0;
+    std::uint32_t flushed_idle_ = 0; // so many at the head of `idle_` need no flush
     bool under_way_ = false;
     std::uint64_t under_way_ticket_ = 0; // 0: one without changes
     // Tickets number the transactions with changes. The open one still takes changes.

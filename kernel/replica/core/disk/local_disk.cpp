@@ -173,6 +173,9 @@ std::uint64_t local_disk::request_flush() {
 void local_disk::requested_flush_ended(int error) {
     if (error == 0) {
         flushes_done_ = flushes_begun_;
+        if (flush_ahead_ && has_flushed(flush_ahead_->ticket)) {
+            log->flushed(std::exchange(flush_ahead_, std::nullopt)->mark);
+        }
     } else if (!abandoned_) {
         disks_.io_error(owner_, disk_management::failed_operation::flush, 0, error);
     }

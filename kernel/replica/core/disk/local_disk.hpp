@@ -5,8 +5,8 @@
 //   - what the attach has read of the metadata, perhaps from a cache, before the disk is used;
 //   - an extent is in the activity log, or its region has a write-intent mark, before a write in
 //     it is issued or sent;
-//   - before the log forgets an extent: the data device is flushed, and the bitmap pages of that
-//     extent are stored;
+//   - before the log forgets an extent: the data device is flushed after its last write, and the
+//     bitmap pages of that extent are stored;
 //   - before cleared bits are stored: the data device is flushed, and what is stored is how the
 //     bits were when that flush began;
 //   - before the superblock stops saying Primary (from when on nobody asks the log): the bitmap;
@@ -17,6 +17,7 @@
 #include <array>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "kernel/format/geometry.hpp"
@@ -26,6 +27,7 @@
 #include "kernel/replica/core/disk/activity_log.hpp"
 #include "kernel/replica/core/disk/attach_job.hpp"
 #include "kernel/replica/core/disk/bitmap.hpp"
+#include "kernel/replica/core/disk/sequential_writers.hpp"
 #include "kernel/replica/core/disk/write_intent.hpp"
 #include "kernel/replica/core/parts.hpp"
 #include "kernel/state/generation.hpp"
@@ -164,6 +166,10 @@ public:
     // As activity_log::begin() and end().
     log_entry enter_log(std::uint32_t first, std::uint32_t last);
     bool leave_log(std::uint32_t first, std::uint32_t last, bool by_intent);
+    // A write has entered the log. If it continues a sequence, the next extents enter too.
+    void log_ahead_of(std::uint64_t sector, std::uint64_t sectors);
+    // A write to that extent is expected, and will not have to wait if it comes late enough.
+    void expect_write(std::uint32_t extent);
     bool log_is_held() const {
         return log != nullptr && (log->used() > 0 || intent_.references() > 0);
     }
@@ -270,6 +276,7 @@ private:
     void store_intent();
     // True: some marks remain.
     bool expire_intent(write_intent::expiry which);
+    void flush_ahead_of_log();
     void log_data_flushed(int error);
     void write_evicted_pages();
     void write_log_page();
@@ -358,6 +365,14 @@ private:
     enum class log_phase : std::uint8_t { idle, flushing, pages, block };
     log_phase log_phase_ = log_phase::idle;
     activity_log::transaction transaction_;
+    std::uint64_t log_flush_mark_ = 0; // activity_log::idle_mark() before its flush
+    // The same for the flush that no write waits for. It counts only for the log that has asked.
+    struct flush_ahead {
+        std::uint64_t ticket = 0;
+        std::uint64_t mark = 0;
+    };
+    std::optional<flush_ahead> flush_ahead_;
+    sequential_writers writers_;
     std::size_t evicted_at_ = 0;
     std::uint64_t log_page_ = 0;
     bool log_page_busy_ = false;

@@ -52,6 +52,33 @@ local_disk::log_entry local_disk::enter_log(std::uint32_t first, std::uint32_t l
     return entry;
 }
 
+void local_disk::expect_write(std::uint32_t extent) {
+    if (const log_entry entry = enter_log(extent, extent);
+        entry.grant != activity_log::grant::full) {
+        leave_log(extent, extent, entry.by_intent);
+    }
+}
+
+// Two extents give a transaction the time in which 8 MiB are written, and entering four at once
+// spares transactions. A small log needs its slots for the present writes.
+void local_disk::log_ahead_of(std::uint64_t sector, std::uint64_t sectors) {
+    constexpr std::uint32_t least_ahead = 2;
+    constexpr std::uint32_t most_ahead = 4;
+    if (!writers_.continues(sector, sectors) || log->slots() < 4 * most_ahead) {
+        return;
+    }
+    const std::uint32_t present = activity_log::extent_of_sector(sector + sectors - 1);
+    const std::uint32_t last = activity_log::extent_of_sector(owner_.size_sectors - 1);
+    if (log->contains(std::min(present + 1, last)) &&
+        log->contains(std::min(present + least_ahead, last))) {
+        return;
+    }
+    for (std::uint32_t next = present + 1; next <= std::min(present + most_ahead, last); ++next) {
+        expect_write(next);
+    }
+    pump_log();
+}
+
 bool local_disk::leave_log(std::uint32_t first, std::uint32_t last, bool by_intent) {
     if (!by_intent) {
         return log->end(first, last);

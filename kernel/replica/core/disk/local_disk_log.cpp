@@ -14,6 +14,9 @@ void local_disk::pump_log() {
     }
     transaction_ = log->prepare_transaction({log_buffer_, format::block_bytes});
     evicted_at_ = 0;
+    if (!transaction_.needs_flush) {
+        flush_ahead_of_log();
+    }
     if (transaction_.evicted.empty()) {
         write_log_block();
         return;
@@ -22,9 +25,22 @@ void local_disk::pump_log() {
         context_.plane->disks.log_forgets(owner_, extent * format::al_extent_sectors,
                                           format::al_extent_sectors);
     }
+    if (!transaction_.needs_flush) {
+        log_phase_ = log_phase::pages;
+        write_evicted_pages();
+        return;
+    }
     log_phase_ = log_phase::flushing;
+    log_flush_mark_ = log->idle_mark();
     log_flush_clears_ = bits.clears();
     flush_data(log_request_, call<&local_disk::log_data_flushed>);
+}
+
+// Only a miss asks for this flush, so a working set that fits into the log causes none.
+void local_disk::flush_ahead_of_log() {
+    if (!flush_ahead_ && log->wants_flush()) {
+        flush_ahead_ = {request_flush(), log->idle_mark()};
+    }
 }
 
 void local_disk::log_data_flushed(int error) {
@@ -34,6 +50,8 @@ void local_disk::log_data_flushed(int error) {
         return;
     }
     data_flushed(log_flush_clears_);
+    log->flushed(log_flush_mark_);
+    flush_ahead_.reset(); // it may have failed
     log_phase_ = log_phase::pages;
     write_evicted_pages();
 }
@@ -124,6 +142,7 @@ void local_disk::log_block_written(int error) {
 
 void local_disk::initialise_log(on_stored done) {
     LOCKSTEP_CHECK(log_phase_ == log_phase::idle);
+    flush_ahead_.reset();
     empty_blocks_left_ = static_cast<std::uint32_t>(log->ring().total_blocks());
     empty_done_ = std::move(done);
     write_next_empty_block();

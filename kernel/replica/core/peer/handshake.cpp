@@ -68,7 +68,7 @@ void handshake::link_established(bool resolve_conflicts) {
         rule_never_synced | rule_unchanged_side | rule_checks_integrity | rule_knows_mesh |
         rule_knows_mixed | rule_compares_security | rule_knows_use_notice | rule_compares_blocks |
         rule_holds_remote_log | rule_decompresses | rule_knows_lag_notice | rule_knows_copy_notice |
-        rule_knows_stable_ack | context_.plane->links.offered_rules(peer_);
+        rule_knows_stable_ack | rule_knows_log_hint | context_.plane->links.offered_rules(peer_);
     peer_.offer.send({context_.incarnation, peer_.lease.offered_ms(), own_rules_});
 }
 

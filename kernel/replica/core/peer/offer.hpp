@@ -49,6 +49,7 @@ inline constexpr std::uint64_t rule_decompresses = 32768;
 inline constexpr std::uint64_t rule_knows_lag_notice = 65536;
 inline constexpr std::uint64_t rule_knows_copy_notice = 131072;
 inline constexpr std::uint64_t rule_knows_stable_ack = 524288;
+inline constexpr std::uint64_t rule_knows_log_hint = 1048576;
 
 class offer {
 public:

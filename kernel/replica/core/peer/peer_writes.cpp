@@ -120,6 +120,16 @@ void peer_writes::out_of_sync_received(peer_volume& target, const wire::block_ra
     }
 }
 
+// The volume may have another size by now, so a range beyond it is no error.
+void peer_writes::log_hint_received(peer_volume& target, const wire::block_range& range) {
+    volume& own = target.own;
+    if (own.has_disk() && own.disk->log != nullptr && own.options.al_updates &&
+        !own.log_suspended && own.move == nullptr && range.sector < own.size_sectors) {
+        own.disk->expect_write(activity_log::extent_of_sector(range.sector));
+        own.disk->pump_log();
+    }
+}
+
 // --- to the disk ---
 
 void peer_writes::admit(peer_request& write) {
@@ -252,6 +262,9 @@ void peer_writes::take_extents(peer_request& write) {
     const std::uint32_t last = activity_log::extent_of_sector(write.sector + write.sectors() - 1);
     const auto begun = target.own.disk->enter_log(first, last);
     write.by_intent = begun.by_intent;
+    if (begun.grant != activity_log::grant::full) {
+        target.own.disk->log_ahead_of(write.sector, write.sectors());
+    }
     switch (begun.grant) {
     case activity_log::grant::active:
         write.extent_held = true;

@@ -20,6 +20,7 @@ public:
                         buffer_ref data);
     void discard_received(peer_volume& target, wire::command code, const wire::discard& discard);
     void out_of_sync_received(peer_volume& target, const wire::block_range& range);
+    static void log_hint_received(peer_volume& target, const wire::block_range& range);
     // For a volume that has been removed, before the peer heard of it: a write counts in its epoch.
     void refuse(volume_number number, std::uint64_t sector, std::uint32_t size,
                 std::uint64_t block_id);

@@ -286,6 +286,8 @@ bool receiver::volume_packet(const arrival& packet, peer_volume& target) {
         return true;
     case command::out_of_sync:
         return packet.to(peer_.writes, &peer_writes::out_of_sync_received, target);
+    case command::log_hint:
+        return packet.for_volume(peer_writes::log_hint_received);
     case command::rs_deallocated:
         return packet.to(peer_.resync, &resync_runner::deallocated_received, target);
     default:
