@@ -204,10 +204,12 @@ void check_source_and_target(numbered_decision& decision, const handshake_input&
                            target.crashed_primary && target.bits != 0 &&
                            (target.uuids.current & uuid_primary_bit) != 0 &&
                            target.disk > disk::outdated;
+    const bool has_changes = found.how == finding::kind::went_on && hides_changes(target);
+    const bool has_only_grown = target.bits == numbered.new_part_bits;
+    marker("older-disk-has-only-grown", has_changes && has_only_grown);
     // The peer sees no split brain there, and so applies no policy.
-    const bool is_hidden =
-        (was_ahead || (found.how == finding::kind::went_on && hides_changes(target))) &&
-        target.disk > disk::inconsistent && !target.discard_my_data;
+    const bool is_hidden = (was_ahead || (has_changes && !has_only_grown)) &&
+                           target.disk > disk::inconsistent && !target.discard_my_data;
     // A node without quorum gives in, whatever the policy says.
     const bool is_overruled =
         decision.solved_by_policy && !(is_source ? numbered.self : numbered.peer).has_quorum;

@@ -37,6 +37,7 @@ struct numbered_input {
     numbered_record self;
     numbered_record peer;
     bool connects = true; // else a disk is attached, or declared good, while the two are connected
+    std::uint64_t new_part_bits = 0; // both disks have just grown, and have marked so many blocks
 };
 
 // What is to be done before the two connect anew.

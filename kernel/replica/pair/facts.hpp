@@ -73,9 +73,10 @@ struct numbered_facts {
     bool disk_is_untold = false;       // it is Negotiating, and the peer has not agreed to that yet
     bool holds_data = false;           // see resync_runner::hold_requests()
     std::optional<bool> is_source_of_new_part; // by the COMMIT of a resize
+    std::uint64_t new_part_bits = 0;           // that a growth has marked in this handshake
 
     void forget_connection() {
-        presented = presented_there = 0;
+        presented = presented_there = new_part_bits = 0;
         disk_is_untold = false;
         is_source_of_new_part.reset();
     }

@@ -101,7 +101,8 @@ state::numbered_decision volume_handshake::decision_on(const peer_volume& target
         return {state::decide(input), {}};
     }
     state::numbered_input numbered{pair_of(all_).reports.own_record(target),
-                                   notes(target).numbered.record, !target.connected()};
+                                   notes(target).numbered.record, !target.connected(),
+                                   target.connected() ? 0 : notes(target).numbered.new_part_bits};
     if (!attaches_disk(target)) {
         numbered.self.claims = notes(target).numbered.claimed;
     }

@@ -226,6 +226,11 @@ void size_changes::agree_with_peer(peer_volume& target, const wire::sizes& sizes
         return;
     }
     const std::uint64_t serial = target.peer.link.serial;
+    if (!target.connected() && !no_resync && decision.device > target.own.size_sectors) {
+        notes(target).numbered.new_part_bits =
+            (decision.device + bitmap::sectors_per_bit - 1) / bitmap::sectors_per_bit -
+            target.own.size_sectors / bitmap::sectors_per_bit;
+    }
     set_size(target.own, decision.device, no_resync,
              [this, &peer = target.peer, number = target.number, decision, no_resync,
               serial](bool stored) {
