@@ -21,11 +21,15 @@ bool is_newest_copy(const volume& target, disk_management::failed_operation what
     // A second Primary writes to this disk even while our own I/O is frozen.
     const bool peer_may_have_all =
         is_frozen && !notes(peer).lacks_completed && peer.state.peer_role != role::primary;
+    // DRBD 9's rules never make the newer disk the target, so the peer's could not repair it.
+    const bool is_numbered = peer_of(*target.owner).link.rules.has_node_ids();
+    marker("newer-disk-fails-while-frozen",
+           peer_may_have_all && is_numbered && target.disk->generation().bitmap != 0);
     const bool peer_is_behind =
         notes(peer).has_refused ||
         (peer.state.peer_disk != disk::up_to_date &&
          (what == disk_management::failed_operation::read || !sends_data(peer.state)));
-    return target.state.disk == disk::up_to_date && !peer_may_have_all &&
+    return target.state.disk == disk::up_to_date && (!peer_may_have_all || is_numbered) &&
            target.disk->generation().bitmap != 0 && peer_is_behind;
 }
 
