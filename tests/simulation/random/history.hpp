@@ -120,6 +120,7 @@ private:
     void help(unsigned side);
     void settle_split_brain();
     void check_reconnect_is_needed();
+    bool holds_all_of_common_volumes(unsigned side);
     unsigned better_side();
     bool are_unrelated(volume_number volume);
     void create_anew(unsigned side, volume_number volume);

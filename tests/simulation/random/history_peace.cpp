@@ -8,6 +8,7 @@
 
 #include "history.hpp"
 #include "kernel/state/generation.hpp"
+#include "simulation/world/checks.hpp"
 
 namespace lockstep::simulation {
 
@@ -57,9 +58,23 @@ void history::wake_up() {
     }
 }
 
+// A volume of which one node has no disk is resynced anyway, so it does not decide.
+bool history::holds_all_of_common_volumes(unsigned side) {
+    for (volume_number number = 0; number < settings_.node.volumes; ++number) {
+        const bool is_common = at(0).state(number).disk != state::disk::diskless &&
+                               at(1).state(number).disk != state::disk::diskless;
+        if (is_common && !missing_on(world_, side, number).empty()) {
+            return false;
+        }
+    }
+    return true;
+}
+
 unsigned history::better_side() {
-    const auto rank = [this](unsigned side) {
-        return std::pair(seen_.holds_all(side), seen_.has_all(side));
+    const bool is_open = !seen_.holds_all(0) && !seen_.holds_all(1);
+    const auto rank = [&](unsigned side) {
+        return std::pair(is_open ? holds_all_of_common_volumes(side) : seen_.holds_all(side),
+                         seen_.has_all(side));
     };
     return rank(0) >= rank(1) ? 0 : 1;
 }
