@@ -359,6 +359,13 @@ static health health_of_data(const snapshot& of) {
         return {urgency::soon,
                 fmt::format("This node is attaching {}.", names_of(of, is_attaching))};
     }
+    const bool has_write_back =
+        std::ranges::any_of(of.connections, [](const auto& each) { return each.net.write_back; });
+    if (of.fails_io && has_write_back && of.role == state::role::primary) {
+        return {urgency::at_once,
+                "All I/O on this Primary fails, and writes that were not flushed may be lost. Stop "
+                "its users, then run drbdadm secondary."};
+    }
     if (of.is_mesh) {
         return of_mesh(of);
     }

@@ -101,6 +101,7 @@ constexpr std::array net_bindings{
     bind<&net_options::socket_check_timeout_ds>("socket-check-timeout"),
     bind<&net_options::buffer_size_sectors>("buffer-size"),
     bind<&net_options::compress>("compress"),
+    bind<&net_options::write_back>("write-back"),
     bind<&net_options::resync_undo>("resync-undo"),
     bind<&net_options::tls>("tls"),
     bind<&net_options::peer_name>("_name"),

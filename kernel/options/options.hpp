@@ -122,6 +122,7 @@ struct net_options {
     std::uint32_t buffer_size_sectors = 256 << 11;
     bool compress = false;
     options::resync_undo resync_undo = resync_undo::under_protocol_a;
+    bool write_back = false;
     bool tls = false;
     std::string peer_name; // in its certificate, alternatives after commas; empty: its address
     // Kept for `show` and adjust only; the table says why it changes nothing here.

@@ -351,6 +351,8 @@ constexpr std::array net_rows_for_distance{
     boolean_row(N, "compress", "no", "Compress what this node sends, by zstd."),
     word_row(N, "resync-undo", "auto", resync_undo_words,
              "A sync target saves what the resync overwrites; auto: under protocol A."),
+    boolean_row(N, "write-back", "no",
+                "Under protocol C, only flushes and FUA writes wait for the peer."),
 };
 
 constexpr std::array peer_device_rows_of_9{

@@ -61,7 +61,7 @@ std::span<const option_row> rows(section where);
 // Net options that 8.4 lacks. find() knows them, rows() does not, and settings() lists them only
 // while TLS is on. So programs for 8.4 never see them.
 std::span<const option_row> tls_rows();
-// The same for the options of a distant copy, while they differ from their defaults.
+// The same for the options of a distant copy and write-back, while they differ from their defaults.
 std::span<const option_row> distant_rows();
 // The same for options {}, while auto-promote is on.
 std::span<const option_row> auto_promote_rows();

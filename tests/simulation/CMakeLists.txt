@@ -4,7 +4,7 @@ add_library(simulation_world STATIC world/checks.cpp world/disk.cpp world/error_
             world/mesh_constraint.cpp world/pair_world.cpp
             world/mesh_world.cpp world/metadata_tools.cpp world/model.cpp world/network.cpp world/node.cpp
             world/node_recovery.cpp world/node_rollback.cpp world/takeover.cpp
-            world/observer.cpp world/wiretap.cpp world/world.cpp
+            world/observer.cpp world/wiretap.cpp world/world.cpp world/write_back_checker.cpp
             random/history.cpp random/history_commands.cpp random/history_faults.cpp random/history_fencing.cpp
             random/history_peace.cpp random/history_settings.cpp random/history_takeover.cpp
             random/mesh_history.cpp random/mesh_history_settings.cpp)
@@ -26,7 +26,7 @@ endfunction()
 lockstep_stories(administration administration auto_promote congestion disk_options handshake_commands net_options
                  operation peer_settings resource_options split_options)
 lockstep_stories(data_path commit completion concurrent_writes full_log integrity received_writes two_primaries
-                 write_order)
+                 waits write_back write_order)
 lockstep_stories(disks attach block_size both_disks disk_return failed_write hung_disk restored_disk scrub)
 lockstep_test(simulation_distant_takeover APART SOURCES distant/distant_takeover_test.cpp DEPENDS kernel/replica
               LIBRARIES simulation_world LABELS simulation)
@@ -110,6 +110,14 @@ set_tests_properties(simulation_wide simulation_large simulation_mesh_large PROP
 lockstep_seeds(simulation_commits 500 --commits --swarm)
 lockstep_seeds(simulation_mesh_commits 300 --mesh --commits)
 set_tests_properties(simulation_commits simulation_mesh_commits PROPERTIES LABELS simulation TIMEOUT 300)
+
+lockstep_seeds(simulation_caches 500 --caches --swarm)
+lockstep_seeds(simulation_mesh_caches 300 --caches --mesh)
+lockstep_seeds(simulation_write_back_pair 500 --caches --write-back --swarm)
+lockstep_seeds(simulation_write_back_mesh 300 --caches --write-back --mesh)
+lockstep_seeds(simulation_write_back_cluster 300 --caches --write-back --cluster)
+set_tests_properties(simulation_caches simulation_mesh_caches simulation_write_back_pair simulation_write_back_mesh
+                     simulation_write_back_cluster PROPERTIES LABELS simulation TIMEOUT 300)
 
 # A takeover on an asynchronous node, judged after each event and carried out at the end.
 lockstep_seeds(simulation_distant 500 --distant)

@@ -142,7 +142,7 @@ struct resource_status {
     bool suspended_no_data = false;
     bool suspended_fencing = false;
     bool suspended_quorum = false;
-    bool fails_io = false; // a Primary that has met newer data, until it is demoted
+    bool fails_io = false; // a Primary that has met newer data or lost a write, until it is demoted
     bool is_auto_promoted = false;
     bool is_mesh = false;
     bool knows_primary = false; // in a mesh, also one that only other nodes reach

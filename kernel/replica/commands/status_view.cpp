@@ -145,7 +145,7 @@ resource_status resource::status() const {
     out.copy = all.rollback.status();
     for (const auto& [number, each] : all.volumes) {
         out.volumes.push_back(view_volume(all, *each));
-        out.fails_io |= each->use.is_revoked;
+        out.fails_io |= each->use.is_revoked || each->write_back.has_failed();
     }
     all.plane->describe(out);
     for (volume_status& each : out.volumes) {

@@ -4,7 +4,7 @@ pkg_check_modules(XXHASH REQUIRED libxxhash>=0.8)
 
 lockstep_room(kernel/replica/core
   SOURCES
-    application/read_path.cpp application/write_admission.cpp
+    application/read_path.cpp application/write_admission.cpp application/write_back.cpp
     application/write_completion.cpp application/write_path.cpp application/write_waiting.cpp
     disk/activity_log.cpp disk/attach.cpp disk/bitmap.cpp disk/disks.cpp disk/local_disk.cpp
     disk/local_disk_bitmaps.cpp disk/local_disk_checkpoints.cpp

@@ -26,6 +26,8 @@ struct in_waiting {};
 struct in_epoch {};
 // In a mesh: the writes that have had no PEER_ACK.
 struct in_stream {};
+// Under write-back: the writes that are reported and not complete.
+struct in_write_back {};
 // All requests of a volume that are not finished: for disk failures and for status.
 struct in_volume {};
 
@@ -97,10 +99,21 @@ private:
     std::vector<std::unique_ptr<peer_half>> others_;
 };
 
+// See application/write_back.hpp.
+struct early_report {
+    std::uint64_t number = 0;   // of a write's report; for a flush, the last one before it
+    std::uint64_t rewrites = 0; // when a flush began
+    bool is_repeated = false;
+    interval_set::node range; // of a reported write, until it is complete
+};
+
 // One part of an io_request: at most max_io_bytes, and inside one activity log extent.
-struct app_request : list_hook<in_waiting>, list_hook<in_stream>, list_hook<in_volume> {
+struct app_request : list_hook<in_waiting>,
+                     list_hook<in_stream>,
+                     list_hook<in_volume>,
+                     list_hook<in_write_back> {
     volume* target = nullptr;
-    io_request* parent = nullptr;
+    io_request* parent = nullptr; // until the front end has its answer
     io_request::operation op = io_request::operation::read;
     bool fua = false;
     bool may_unmap = true;
@@ -119,7 +132,7 @@ struct app_request : list_hook<in_waiting>, list_hook<in_stream>, list_hook<in_v
     bool on_disk_only = false;  // as a postponed one our disk has it, and the peer does not
     bool started = false;       // past all waiting: on its way to disk and peer
     bool on_disk = false;       // our disk has it (and its memory)
-    bool completed = false;     // reported to the front end
+    bool completed = false;     // it has its result; only write-back reports a write earlier
     bool kept = false;          // completed, and sent again if the peer is lost before its barrier
     bool extent_held = false;   // a reference in the activity log
     bool by_intent = false;     // or on a write-intent mark
@@ -130,6 +143,7 @@ struct app_request : list_hook<in_waiting>, list_hook<in_stream>, list_hook<in_v
     std::uint64_t position = 0;
     bool was_refused = false; // by a peer's disk, in this attempt
     bool is_void = false;     // all disks that it went to are lost: it begins again
+    early_report early;
     interval_set::node interval;
     disk_request disk;
     write_path* submitter = nullptr; // of the disk request

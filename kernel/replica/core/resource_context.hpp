@@ -62,7 +62,9 @@ public:
 
     volume* find(volume_number number) const;
     instant now() const { return world.now(); }
-    bool fails_all(const volume& target) const { return plane->writes.fails_all(target); }
+    bool fails_all(const volume& target) const {
+        return target.write_back.has_failed() || plane->writes.fails_all(target);
+    }
     bool pauses_for_size(const volume& target) const {
         return target.move != nullptr || plane->writes.awaits_size(target);
     }

@@ -11,6 +11,7 @@
 #include "kernel/replica/api/io_queue.hpp"
 #include "kernel/replica/containers/interval_set.hpp"
 #include "kernel/replica/core/application/commit_predictor.hpp"
+#include "kernel/replica/core/application/write_back.hpp"
 #include "kernel/replica/core/device_use.hpp"
 #include "kernel/replica/core/disk/attach_job.hpp"
 #include "kernel/replica/core/disk/local_disk.hpp"
@@ -86,7 +87,7 @@ struct volume {
     intrusive_list<app_request, in_waiting> waiting_overlap;
     intrusive_list<app_request, in_waiting> waiting_log;  // for a transaction
     intrusive_list<app_request, in_waiting> waiting_slot; // for room in the activity log
-    intrusive_list<app_request, in_waiting> waiting_data; // for any good copy (suspended)
+    intrusive_list<app_request, in_waiting> waiting_data; // for a good copy, or for write_back
     // These are sent, and count as submitted to the local disk.
     intrusive_list<app_request, in_waiting> waiting_remote_log;
     intrusive_list<peer_request, in_waiting> peer_waiting_overlap;
@@ -94,6 +95,7 @@ struct volume {
     intrusive_list<peer_request, in_waiting> reads_waiting; // the peer's, without a buffer
     volume_counters counters;
     commit_predictor commits;
+    replica::write_back write_back;
     device_use use;
 
     // Work noted during an event, done at its end: machinery::settle().

@@ -60,6 +60,10 @@ cluster_history::drawn_settings cluster_history::draw(random_source& random,
     drawn.all.daemon.has_services = random.percent(50);
     drawn.all.daemon.preferred = static_cast<node_id>(random.below(3));
     drawn.all.daemon.moves_back = random.percent(30);
+    node.net.write_back = given.write_back;
+    if (given.caches) {
+        node.draw_caches(random);
+    }
     if (given.quorum_device) {
         drawn.all.nodes = 2;
         drawn.all.daemon.quorum_device = true;

@@ -33,6 +33,10 @@ mesh_settings draw_mesh_for_cluster(const run_options& options) {
         made.each.resource.on_suspended_primary_outdated =
             options::on_outdated_primary::force_secondary;
     }
+    made.each.net.write_back = options.write_back;
+    if (options.caches) {
+        made.each.draw_caches(random);
+    }
     if (options.partial) {
         made.each.net.timeout_ds = options::net_options().timeout_ds;
         made.each.net.ko_count = options::net_options().ko_count;

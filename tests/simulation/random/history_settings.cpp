@@ -175,6 +175,11 @@ history_settings draw_settings(random_source& random, const run_options& given) 
     if (given.caches) {
         drawn.node.draw_caches(apart);
     }
+    if (given.write_back && !given.congested) {
+        drawn.node.net.write_back = true;
+        drawn.node.net.protocol = options::protocol::c;
+        drawn.two_primaries = drawn.node.net.allow_two_primaries = false;
+    }
     if (given.story == "takeover") {
         drawn.node.disk.fencing = options::fencing::resource_and_stonith;
         drawn.node.net.protocol = options::protocol::c;

@@ -433,11 +433,12 @@ private:
 
     // One that has met newer data, or has lost the data of its users, needs an administrator.
     bool is_stranded(unsigned id) {
-        return std::ranges::any_of(
-            nodes[id]->status().volumes, [this](const replica::volume_status& each) {
-                return each.lacks_data ||
-                       (settings.is_mixed && each.state.disk == state::disk::diskless);
-            });
+        return (settings.each.net.write_back && nodes[id]->status().fails_io) ||
+               std::ranges::any_of(
+                   nodes[id]->status().volumes, [this](const replica::volume_status& each) {
+                       return each.lacks_data ||
+                              (settings.is_mixed && each.state.disk == state::disk::diskless);
+                   });
     }
 
     void make_peace() {

@@ -81,6 +81,7 @@ mesh_settings draw_mesh_settings(const run_options& options) {
         made.distant_congestion = options::on_congestion::pull_ahead;
         each.net.congestion_fill_sectors = 8 * static_cast<std::uint32_t>(random.between(6, 20));
     }
+    each.net.write_back = options.write_back && !options.primaries;
     if (options.caches) {
         each.draw_caches(random);
     }

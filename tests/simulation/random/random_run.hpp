@@ -25,9 +25,10 @@ struct run_options {
     // Not left to chance: a device that the activity log covers a tenth of; devices that grow;
     // sequences of commands; engines that are replaced under their clients; how each round ends.
     bool wide = false;
-    bool large = false;   // write-intent marks come and go all the time
-    bool commits = false; // clients often flush after a single write
-    bool caches = false;  // some disks have no cache, or say so
+    bool large = false;      // write-intent marks come and go all the time
+    bool commits = false;    // clients often flush after a single write
+    bool caches = false;     // some disks have no cache, or say so
+    bool write_back = false; // only flushes and FUA wait for the peers
     bool growing = false;
     bool commands = false;
     bool recovering = false;

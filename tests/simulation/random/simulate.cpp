@@ -54,7 +54,7 @@ void say_seed(int signal) {
 
 // What repeats one of them.
 std::string command_of(const run_options& options, const std::string& program, bool cluster) {
-    const std::array<std::pair<bool, std::string_view>, 29> flags = {{
+    const std::array<std::pair<bool, std::string_view>, 30> flags = {{
         {options.all_faults, "--all-faults"},
         {options.primaries, "--primaries"},
         {options.partial, "--partial"},
@@ -69,6 +69,7 @@ std::string command_of(const run_options& options, const std::string& program, b
         {options.large, "--large"},
         {options.commits, "--commits"},
         {options.caches, "--caches"},
+        {options.write_back, "--write-back"},
         {options.growing, "--growing"},
         {options.commands, "--commands"},
         {options.recovering, "--recovering"},
@@ -152,7 +153,10 @@ int main(int argc, char** argv) try {
         ->needs("--wide")
         ->excludes("--cluster", "--maintenance", "--partial");
     app.add_flag("--commits", options.commits, "clients often flush after a single write");
-    app.add_flag("--caches", options.caches, "some disks have no cache, or only say so");
+    app.add_flag("--caches", options.caches, "some disks have no cache, or only say so")
+        ->excludes("--maintenance", "--partial", "--distant");
+    app.add_flag("--write-back", options.write_back, "only flushes and FUA wait for the peers")
+        ->excludes("--maintenance", "--partial", "--distant");
     app.add_flag("--growing", options.growing, "the disks become larger now and then");
     app.add_flag("--commands", options.commands, "administrators type one after the other");
     app.add_flag("--indirect", options.indirect,

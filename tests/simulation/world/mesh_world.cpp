@@ -230,7 +230,9 @@ void mesh_world::write_submitted(unsigned id, const client_request& write) {
 void mesh_world::write_succeeded(unsigned id, const client_request& write) {
     forwarded_.erase({write.io.volume, write.tag});
     if (!forwards(id)) {
-        check_others_cannot_go_on(id, write.io.volume);
+        if (!may_be_early(id, write)) {
+            check_others_cannot_go_on(id, write.io.volume);
+        }
         note_holders(id, write.io.volume);
     }
 }

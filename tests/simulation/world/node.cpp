@@ -174,6 +174,9 @@ void node::end_program(bool noticed, void (disk::*its_disks)()) {
         }
     }
     lost.clear();
+    if (on_service_changed) {
+        on_service_changed();
+    }
     peer_pool_.reset();
     client_pool_.reset();
 }
@@ -396,6 +399,9 @@ void node::show_minor_busy(std::uint32_t minor, bool busy) {
 
 void node::changed() {
     const replica_scope scope(false);
+    if (on_service_changed && resource_ != nullptr) {
+        on_service_changed();
+    }
     if (on_changed && resource_ != nullptr) {
         on_changed();
     }

@@ -233,6 +233,8 @@ public:
     std::function<void(unsigned side, std::string_view text)> on_log;
     std::function<void(client_request&)> on_abandoned; // a crash took it
     std::function<void()> on_changed;
+    // Before that, and when the engine ends without a successor.
+    std::function<void()> on_service_changed;
     std::function<void(std::uint64_t id)> on_helper_killed; // it took too long
 
     // Events of the network.

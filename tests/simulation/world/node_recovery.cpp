@@ -61,6 +61,7 @@ bool node::replace_engine(const std::function<void()>& killed,
     const replica::resource_status before = status();
     // Nobody can look at it before it is what it was.
     auto watcher = std::exchange(on_changed, {});
+    auto service_watcher = std::exchange(on_service_changed, {});
     end_engine(true, &disk::orphan);
     if (killed) {
         killed();
@@ -81,6 +82,7 @@ bool node::replace_engine(const std::function<void()>& killed,
         }
     }
     on_changed = std::move(watcher);
+    on_service_changed = std::move(service_watcher);
     changed();
     submit_again();
     return true;

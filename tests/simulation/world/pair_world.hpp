@@ -20,7 +20,8 @@ public:
         return only_peer;
     }
     bool may_serve(unsigned id, volume_number /*volume*/) const override {
-        return !is_replaced.at(id);
+        return !is_replaced.at(id) &&
+               !(nodes[id]->settings().net.write_back && nodes[id]->status().fails_io);
     }
     // Both nodes run, and report so.
     bool is_in_sync() const override;

@@ -33,6 +33,7 @@ world::world(std::uint64_t seed, unsigned node_count, volume_number volumes, tim
 world::~world() {
     for (auto& each : nodes) {
         each->on_abandoned = nullptr; // it would call the derived class
+        each->on_service_changed = nullptr;
         if (each->alive()) {
             each->crash(false);
         }
@@ -53,6 +54,9 @@ node& world::add_node(std::unique_ptr<node> made) {
     const unsigned id = size();
     node& added = *nodes.emplace_back(std::move(made));
     added.on_log = [this](unsigned from, std::string_view text) { say(from, text); };
+    if (added.settings().net.write_back) {
+        added.on_service_changed = [this, id] { write_back_.look(id); };
+    }
     added.on_abandoned = [this, id](const client_request& lost) {
         if (lost.tag != 0) {
             write_lost(id, lost.io.volume, lost.tag);
@@ -230,9 +234,12 @@ void world::write_ended(unsigned id, const client_request& write, int error) {
     }
     // A discard may leave the blocks as they were.
     const bool is_discard = write.io.op == operation::discard;
-    is_discard ? known.abandon(write.tag) : known.acknowledge(write.tag, is_durable(id, write));
+    const bool is_early = may_be_early(id, write);
+    is_discard || (is_early && !write_back_.vouches_for(id))
+        ? known.abandon(write.tag)
+        : known.acknowledge(write.tag, is_durable(id, write));
     write_succeeded(id, write);
-    if (!is_discard && on_acknowledged) {
+    if (!is_discard && !is_early && on_acknowledged) {
         on_acknowledged(id, write);
     }
 }

@@ -18,6 +18,7 @@
 #include "network.hpp"
 #include "node.hpp"
 #include "random.hpp"
+#include "write_back_checker.hpp"
 
 namespace lockstep::simulation {
 
@@ -143,6 +144,11 @@ protected:
     virtual bool is_durable(unsigned /*id*/, const client_request& write) const {
         return write.io.fua;
     }
+    // It may have been reported before the peers had it.
+    bool may_be_early(unsigned id, const client_request& write) const {
+        return nodes[id]->settings().net.write_back && !write.io.fua &&
+               write.io.op == operation::write;
+    }
     virtual void write_succeeded(unsigned /*id*/, const client_request& /*write*/) {}
     // The write has failed or its node has crashed. The model must hear when it can no longer land.
     virtual void write_lost(unsigned id, volume_number volume, model::write_id write) = 0;
@@ -161,6 +167,7 @@ private:
     std::map<std::pair<unsigned, unsigned>, std::unique_ptr<network>> networks_;
     std::map<std::pair<unsigned, std::uint64_t>, unsigned> open_commands_; // by node, incarnation
     std::string failure_;
+    write_back_checker write_back_{*this};
 };
 
 } // namespace lockstep::simulation

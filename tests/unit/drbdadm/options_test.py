@@ -46,7 +46,7 @@ OF_9 = {
 # Of DRBD 9, too, with the values that are true here anyway.
 TRUE_HERE = """options { auto-promote no; auto-promote-timeout 20; drbd8-compat-mode yes; quorum off; on-no-quorum suspend-io;
         on-suspended-primary-outdated disconnect; quorum-minimum-redundancy off; }
-      net { tls no; buffer-size 256M; compress no; resync-undo auto; transport tcp; allow-remote-read yes; }"""
+      net { tls no; buffer-size 256M; compress no; resync-undo auto; write-back no; transport tcp; allow-remote-read yes; }"""
 
 
 def options_without_effect_are_named_with_their_place_and_the_reason(bench):

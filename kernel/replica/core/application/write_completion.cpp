@@ -1,4 +1,5 @@
 // The second half of a write's way: the answers of disk and peer, and what is reported when.
+#include <cerrno>
 #include <utility>
 
 #include "kernel/replica/core/application/read_path.hpp"
@@ -42,6 +43,10 @@ void write_path::finish_local(app_request& request, int error) {
     }
     // An overlapping write of the peer may have waited for our disk, not for the peer's answer.
     target.retry_overlaps |= !target.peer_waiting_overlap.empty();
+    if (error == 0 && write_back::may_report(request)) {
+        target.write_back.report(request);
+        io_part_done(*std::exchange(request.parent, nullptr), 0);
+    }
     context_.plane->writes.local_part_ended(request);
 }
 
@@ -114,8 +119,22 @@ void write_path::complete(app_request& request, int error) {
             each->transfers.hurry();
         }
     }
-    io_part_done(*parent, error);
+    parent != nullptr ? io_part_done(*parent, error) : target.write_back.ended(request, error);
     target.retry_overlaps = true;
+}
+
+void write_path::finish(app_request& request, int error) {
+    const write_back& cache = request.target->write_back;
+    if (request.op == io_request::operation::flush && error == 0) {
+        if (cache.has_failed()) {
+            error = EIO;
+        } else if (cache.must_repeat(request)) {
+            begin_again(request);
+            return;
+        }
+    }
+    complete(request, error);
+    retire(request);
 }
 
 static bool has_ended_for_user_and_peers(const app_request& request) {

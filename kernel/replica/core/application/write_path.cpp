@@ -16,7 +16,8 @@ namespace {
 constexpr unsigned id_index_bits = 20;
 
 // DRBD flushes after each epoch anyway, and no flush waits for a peer under protocol A or B. A
-// flush of one of two Primaries also covers the writes of the other.
+// flush of one of two Primaries also covers the writes of the other. Under write-back a wrong
+// prediction would cost a round trip.
 bool gains_by_fua(const volume& target) {
     bool has_peer = false;
     bool waits_for_peer = false;
@@ -26,7 +27,8 @@ bool gains_by_fua(const volume& target) {
         if (!each.link.up) {
             continue;
         }
-        if (!each.handshake.peer_is_lockstep() || each.net.allow_two_primaries) {
+        if (!each.handshake.peer_is_lockstep() || each.net.allow_two_primaries ||
+            each.net.write_back) {
             return false;
         }
         const bool is_awaited = each.net.protocol == options::protocol::c;
@@ -82,6 +84,8 @@ void app_request::reset() {
     kept = false;
     block_id = 0;
     ticket = 0;
+    early.number = 0;
+    early.is_repeated = false;
     disk = {};
     begun = 0;
 }
@@ -203,12 +207,16 @@ bool write_path::cut_part(volume& target, io_request& from) {
 }
 
 void write_path::start(app_request& request) {
-    const volume& target = *request.target;
+    volume& target = *request.target;
     const bool has_range = request.op != io_request::operation::flush;
     if (has_range && request.sector + request.sectors() > target.size_sectors) {
         // The device has shrunk since it was asked for.
         request.started = true;
         finish(request, request.op == io_request::operation::read ? EIO : ENOSPC);
+        return;
+    }
+    if (target.write_back.holds(request)) {
+        target.waiting_data.push_back(request);
         return;
     }
     switch (request.op) {

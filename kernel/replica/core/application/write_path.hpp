@@ -54,10 +54,7 @@ public:
     void complete(app_request& request, int error);
     void retire(app_request& request);
     // Both, for a request that nothing else waits for.
-    void finish(app_request& request, int error) {
-        complete(request, error);
-        retire(request);
-    }
+    void finish(app_request& request, int error);
     // One of its parts has ended.
     void advance(app_request& write) { write.completed ? retire(write) : check_complete(write); }
     app_request* find(std::uint64_t block_id) const;

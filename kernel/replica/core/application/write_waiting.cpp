@@ -21,6 +21,9 @@ void write_path::check_gate(volume& target) {
 
 void write_path::state_moved(volume& target) {
     target.commits.invalidate();
+    if (context_.common.role != role::primary) {
+        target.write_back.role_ended();
+    }
     target.retry_pump = true;
     target.retry_data = !target.waiting_data.empty();
     target.check_gate = true;

@@ -82,7 +82,8 @@ void transfer_log::note_unstable(const epoch& which) {
 // Such a flush finds the peer as it is when all epochs are acknowledged.
 bool transfer_log::is_stable_for(const app_request& flush) const {
     return !newest_unstable_ && peer_.of(*flush.target).answers_stable && peer_.link.up &&
-           !peer_.net.allow_two_primaries && epochs_.front()->link_serial == peer_.link.serial;
+           !flush.target->write_back.has_open_writes() && !peer_.net.allow_two_primaries &&
+           epochs_.front()->link_serial == peer_.link.serial;
 }
 
 void transfer_log::close_current() {
