@@ -14,17 +14,24 @@ namespace {
 
 using json = nlohmann::json;
 
-// A text of the status names a step or a part, and then quotes a program behind a colon. The page
-// needs no login, and no mask finds every secret, so the page ends each text at that colon.
+// A text about a step names it, and then quotes its program behind a colon. The page needs no
+// login, and no mask finds every secret, so the page ends such a text at that colon.
 void leave_out_output(std::string& text, std::size_t from = 0) {
-    const std::size_t colon = text.find(": ", from);
-    if (colon == std::string::npos) {
-        return;
+    if (const std::size_t colon = text.find(": ", from); colon != std::string::npos) {
+        const auto head = std::string_view(text).substr(0, colon);
+        const bool is_in_parentheses =
+            std::ranges::count(head, '(') > std::ranges::count(head, ')');
+        text = fmt::format("{}: [output omitted]{}", head, is_in_parentheses ? ")" : "");
     }
-    // A colon in parentheses takes them with it.
-    const std::size_t opening = text.rfind(" (", colon);
-    const bool is_inside = opening != std::string::npos && text.find(')', opening) > colon;
-    text.resize(is_inside ? opening : colon);
+}
+
+bool quotes_a_step(const status::cluster_status::fault& it) {
+    return it.part == "service" || it.part == "rehearsal" || it.kind == "agent-refuses";
+}
+
+bool quotes_a_step(const status::cluster_status::replica& it) {
+    return it.trouble_kind == "start-failed" || it.trouble_kind == "monitor-failed" ||
+           it.trouble_kind == "stop-failed";
 }
 
 // TIME r0 moved from alpha to beta: CAUSE (takeover ...)
@@ -42,12 +49,16 @@ status::daemon_answer for_anybody(status::daemon_answer said) {
     std::ranges::for_each(said.status->history, leave_out_output_of_failover);
     for (auto* const list : {&said.status->faults, &said.status->warnings}) {
         for (auto& each : *list) {
-            leave_out_output(each.text);
+            if (quotes_a_step(each)) {
+                leave_out_output(each.text);
+            }
         }
     }
     for (auto& resource : said.status->resources) {
         for (auto& each : resource.replicas) {
-            leave_out_output(each.trouble);
+            if (quotes_a_step(each)) {
+                leave_out_output(each.trouble);
+            }
             leave_out_output(each.unexamined);
         }
     }

@@ -183,7 +183,9 @@ void takeover_probe::note(const std::string& reason, bool is_slow_check) {
         running_->so_far.obstacles.push_back(
             {fmt::format("a takeover {} not start {}: {}", is_slow_check ? "might" : "could",
                          step.name, reason),
-             is_slow_check});
+             is_slow_check,
+             !is_slow_check && !step.address &&
+                 std::holds_alternative<services::agent_step>(step.what)});
     }
 }
 
@@ -206,7 +208,8 @@ std::vector<supervision::fault> takeover_probe::faults() const {
                 {"takeover", resource, each.text,
                  each.is_slow_check
                      ? "Look for a high load or a slow disk there; lockstepd checks again by itself"
-                     : "Install or correct that there; lockstepd checks again by itself"});
+                     : "Install or correct that there; lockstepd checks again by itself",
+                 supervision::severity::failed, each.is_of_agent ? "agent-refuses" : ""});
         }
     }
     return all;

@@ -37,6 +37,7 @@ private:
     struct obstacle {
         std::string text;
         bool is_slow_check = false; // nothing is known to be missing
+        bool is_of_agent = false;   // the text quotes what an agent has printed
     };
     struct finding {
         std::vector<services::service_step> steps;

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 
 from harness.checks import Failed, until
 
@@ -11,6 +12,11 @@ LEVELS = ("OK", "WARNING", "CRITICAL")
 
 def in_one_line(text):
     return " ".join(text.split())
+
+
+def shows(said, sentence):
+    """The other monitors have a step's output where the page has its mark."""
+    return re.search(".+".join(map(re.escape, sentence.split("[output omitted]"))), said) is not None
 
 
 def disagreement(node):
@@ -26,13 +32,13 @@ def disagreement(node):
     metrics = node.ask("lockstep-exporter", "--once")
     check = node.ask("/usr/lib/drbd/check_drbd")
     for monitor, said, agrees in (
-            ("status", status, sentence in status and ("Safe: " in status) == is_safe),
-            ("drbdmon", drbdmon, f" {page['label']}: 1 " in drbdmon and (not urgency or sentence in drbdmon)),
+            ("status", status, shows(status, sentence) and ("Safe: " in status) == is_safe),
+            ("drbdmon", drbdmon, f" {page['label']}: 1 " in drbdmon and (not urgency or shows(drbdmon, sentence))),
             ("the exporter", metrics, f'lockstep_resource_urgency{{name="r0"}} {urgency}' in metrics and
              ('lockstep_cluster_resource_safe{name="r0"} 1' in metrics) == is_safe),
             # A fault or a warning of a node may raise its level.
             ("check_drbd", check, check.startswith(tuple(f"DRBD {each}" for each in LEVELS[urgency:])) and
-             (sentence in check if urgency else "r0 is " not in check))):
+             (shows(check, sentence) if urgency else "r0 is " not in check))):
         if not agrees:
             return f"the page says {page['label']!r} and {sentence!r}, but {monitor} says: {said[-1500:]}"
     return None
