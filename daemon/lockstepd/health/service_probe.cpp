@@ -22,9 +22,11 @@ supervision::fault fault_of(const std::string& resource, const facts::finding& f
     using kind = facts::finding_kind;
     const bool is_warning =
         found.kind == kind::file_system_full || found.kind == kind::file_system_nearly_full;
-    return {is_warning || found.kind == kind::file_system_errors ? "file-system"
-            : found.kind == kind::no_listener                    ? "service-address"
-                                                                 : "service-data",
+    const bool is_of_file_system = is_warning || found.kind == kind::file_system_errors ||
+                                   found.kind == kind::file_system_hangs;
+    return {is_of_file_system                 ? "file-system"
+            : found.kind == kind::no_listener ? "service-address"
+                                              : "service-data",
             resource,
             found.text,
             found.remedy,

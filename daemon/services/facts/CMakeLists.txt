@@ -5,8 +5,8 @@ lockstep_room(daemon/services/facts
   LIBRARIES tl::expected
   PRIVATE fmt::fmt nlohmann_json::nlohmann_json)
 
-add_executable(lockstep-facts examiner.cpp fork_log.cpp main.cpp service_findings.cpp service_lookup.cpp
-               service_members.cpp write_watch.cpp)
+add_executable(lockstep-facts examiner.cpp fork_log.cpp hang_watch.cpp main.cpp service_findings.cpp
+               service_lookup.cpp service_members.cpp write_watch.cpp)
 target_link_libraries(lockstep-facts PRIVATE daemon_services_facts fmt::fmt)
 lockstep_room_options(lockstep-facts)
 install(TARGETS lockstep-facts RUNTIME DESTINATION lib/lockstep)

@@ -104,6 +104,8 @@ void examiner::look() {
             continue;
         }
         its.of_last_look.findings = findings_of_mounts(its.is, *storages);
+        std::ranges::copy(its.hangs.look(its.is, *storages),
+                          std::back_inserter(its.of_last_look.findings));
         review_files(resource, its, *storages);
         review_needs(its, *storages);
         if (listeners) {

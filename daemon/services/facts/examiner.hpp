@@ -11,6 +11,7 @@
 #include <string>
 #include <vector>
 
+#include "daemon/services/facts/hang_watch.hpp"
 #include "daemon/services/facts/inquiry.hpp"
 #include "daemon/services/facts/listeners.hpp"
 #include "daemon/services/facts/outside_writes.hpp"
@@ -38,10 +39,11 @@ private:
     };
     struct service {
         service(qb_loop_t* loop, std::function<void()> changed)
-            : lookup(loop, std::move(changed)) {}
+            : lookup(loop, std::move(changed)), hangs(loop) {}
 
         subject is;
         service_lookup lookup;
+        hang_watch hangs;
         processes seen;
         resource_names resources; // those of `is`, and those that its steps mount
         std::vector<std::string> data_paths_outside;

@@ -98,9 +98,9 @@ subject subject_of(std::span<const services::service_step> steps,
 }
 
 std::string_view name_of(finding_kind kind) {
-    constexpr std::array<std::string_view, 6> names = {
-        "state-outside",      "mount-not-replicated", "no-listener",
-        "file-system-errors", "file-system-full",     "file-system-nearly-full"};
+    constexpr std::array<std::string_view, 7> names = {
+        "state-outside",    "mount-not-replicated",    "no-listener",      "file-system-errors",
+        "file-system-full", "file-system-nearly-full", "file-system-hangs"};
     const auto index = static_cast<std::size_t>(kind);
     return index < names.size() ? names.at(index) : "unknown"; // the program may be newer
 }

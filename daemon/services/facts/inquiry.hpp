@@ -52,6 +52,7 @@ enum class finding_kind : std::uint8_t {
     file_system_errors,
     file_system_full,
     file_system_nearly_full,
+    file_system_hangs,
 };
 
 // As `lockstep status --json` spells it.

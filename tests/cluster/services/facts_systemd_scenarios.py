@@ -82,6 +82,17 @@ def a_hardened_unit_that_writes_outside_is_named(site):
 
 
 @after(a_hardened_unit_that_writes_outside_is_named)
+def a_frozen_file_system_is_not_safe_under_pacemaker(site):
+    site.alpha.run("fsfreeze", "--freeze", "/srv/app")
+    try:
+        site.until_verdict("app", "Not safe: .* /srv/app does not answer. If it is frozen, run fsfreeze --unfreeze /srv/app",
+                           site.gamma)
+    finally:
+        site.alpha.run("fsfreeze", "--unfreeze", "/srv/app")
+    site.until_safe("app")
+
+
+@after(a_hardened_unit_that_writes_outside_is_named)
 def a_start_that_waits_shows_what_the_check_says(site):
     site.alpha.shell("touch /run/ill; setsid lockstep restart app >/dev/null 2>&1 &")
     site.until_verdict("app", "Warning: the start of .* waits: the check fails and says: it is ill")
@@ -177,7 +188,9 @@ def add_disks(site):
 
 
 def run():
-    scenarios = [a_hardened_unit_that_writes_outside_is_named] + ([] if UNDER_PACEMAKER else [
+    scenarios = [a_hardened_unit_that_writes_outside_is_named] + ([
+        a_frozen_file_system_is_not_safe_under_pacemaker,
+    ] if UNDER_PACEMAKER else [
         a_start_that_waits_shows_what_the_check_says,
         a_socket_unit_listens_and_a_server_without_its_environment_is_found,
         the_shipped_recipes_are_safe_with_debians_defaults,
