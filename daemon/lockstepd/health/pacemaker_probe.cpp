@@ -127,6 +127,7 @@ void pacemaker_probe::simulate(const std::string& version) {
                   for (const auto& [resource, answer] : read.items()) {
                       steps_[resource] = steps_in(answer);
                       declarations_[resource] = declarations_in(answer);
+                      fencing_hosts_ = answer.value("fencing-hosts", fencing_hosts_);
                   }
                   basis_ = basis;
                   simulated_at_ = clock::now();

@@ -34,6 +34,8 @@ public:
     // The resources that Pacemaker would have to start here in a takeover.
     std::span<const services::service_step> steps_of(const std::string& resource) const;
     services::service_declarations declarations_of(const std::string& resource) const;
+    // The hosts that Pacemaker's fence agents connect to, each with the name of a device.
+    const std::map<std::string, std::string>& fencing_hosts() const { return fencing_hosts_; }
     // Tells Pacemaker that the replica here has failed, so that it need not wait for a monitor.
     void report_failure(const std::string& resource);
 
@@ -52,6 +54,7 @@ private:
     std::map<std::string, status::pacemaker_forecast> forecasts_;
     std::map<std::string, std::vector<services::service_step>> steps_;
     std::map<std::string, services::service_declarations> declarations_;
+    std::map<std::string, std::string> fencing_hosts_;
     std::string basis_; // the version and the question that they are for
     std::string problem_;
     clock::time_point simulated_at_;

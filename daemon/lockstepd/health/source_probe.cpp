@@ -22,7 +22,8 @@ constexpr const char* part = "source-address";
 
 // The hosts that are reached by sockets without a bound address, each with a name for people.
 std::map<std::string, std::string> destinations_in(const corosync::cluster_settings& cluster,
-                                                   const fencing::plan& fencing) {
+                                                   const fencing::plan& fencing,
+                                                   const pacemaker_probe& pacemaker) {
     std::map<std::string, std::string> all;
     if (!cluster.quorum.device_host.empty()) {
         all.emplace(cluster.quorum.device_host, "the quorum device");
@@ -43,6 +44,9 @@ std::map<std::string, std::string> destinations_in(const corosync::cluster_setti
                 add_device(use.device, use.options);
             }
         }
+    }
+    for (const auto& [host, device] : pacemaker.fencing_hosts()) {
+        all.emplace(host, "the fencing device " + device);
     }
     for (const corosync::cluster_node& each : cluster.nodes) { // for host_probe
         if (each.id != cluster.self) {
@@ -245,7 +249,7 @@ void source_probe::poll() {
         services.merge(its);
     }
     check_links(cluster, services, all);
-    const auto destinations = destinations_in(cluster, fencing_());
+    const auto destinations = destinations_in(cluster, fencing_(), pacemaker_);
     if (!services.empty()) {
         resolve(destinations);
     }

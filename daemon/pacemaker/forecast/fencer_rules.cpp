@@ -171,4 +171,16 @@ std::uint32_t fencing_digest(const cib::configuration& all) {
     return crc32c(std::as_bytes(std::span(text)));
 }
 
+std::map<std::string, std::string> fencing_hosts(const cib::configuration& all) {
+    std::map<std::string, std::string> found;
+    for (const cib::resource& each : all.resources) {
+        for (const char* key : {"ip", "ipaddr", "hostname"}) {
+            if (each.agent.starts_with("stonith:") && each.parameters.contains(key)) {
+                found.emplace(each.parameters.at(key), each.id);
+            }
+        }
+    }
+    return found;
+}
+
 } // namespace lockstep::forecast

@@ -6,6 +6,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 
@@ -23,5 +24,8 @@ std::string why_unfenceable(const cib::configuration& all, const scheduler_repor
 
 // It changes if the fencers may have to offer other devices.
 std::uint32_t fencing_digest(const cib::configuration& all);
+
+// The hosts that the fence agents connect to, each with the name of one of its devices.
+std::map<std::string, std::string> fencing_hosts(const cib::configuration& all);
 
 } // namespace lockstep::forecast

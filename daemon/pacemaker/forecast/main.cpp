@@ -26,6 +26,7 @@
 
 #include "agent/status/forecast_json.hpp"
 #include "daemon/base/process/run_to_end.hpp"
+#include "daemon/pacemaker/forecast/fencer_rules.hpp"
 #include "daemon/pacemaker/forecast/forecast.hpp"
 #include "daemon/pacemaker/forecast/sbd_settings.hpp"
 #include "kernel/base/file_replacement.hpp"
@@ -175,6 +176,7 @@ result<> answer(const question& asked, const std::string& directory) {
             status::pacemaker_forecast made = forecast::forecast_for(seen, resource, hosts);
             made.tool = status::installed_pacemaker_tool();
             all[resource] = made;
+            all[resource]["fencing-hosts"] = forecast::fencing_hosts(seen.configuration);
             for (const cib::resource& each : forecast::members_of(seen.configuration, resource)) {
                 nlohmann::json member = {
                     {"id", each.id}, {"agent", each.agent}, {"meta", each.meta}};
