@@ -34,6 +34,7 @@ struct quorum_options {
     std::string device_host;
     std::string device_algorithm;
     std::uint16_t device_port = 5403;
+    std::uint32_t device_sync_timeout_ms = 30'000; // so long corosync waits for the device's vote
 
     friend bool operator==(const quorum_options&, const quorum_options&) = default;
 };

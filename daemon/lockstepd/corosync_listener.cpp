@@ -47,7 +47,7 @@ void corosync_listener::look_at_device(bool accepts_new) {
         log_notice(fmt::format("the quorum device {} is {}", options.device_host,
                                usable != 0 ? "connected" : "not connected"));
     }
-    probes_.set_reaches_device(usable != 0);
+    probes_.device_connected(usable);
     env_.post(events::device_connected{usable});
 }
 

@@ -10,7 +10,6 @@
 #include <fmt/ranges.h>
 
 #include "daemon/base/log/log.hpp"
-#include "daemon/cluster/corosync/device_connection.hpp"
 
 namespace lockstep::daemon {
 
@@ -26,16 +25,6 @@ constexpr std::size_t resources_reported_per_round = 100;
 constexpr arbiter::instant unreachable_after = 4 * tick_interval;
 // A corosync that starts has its port for some seconds before it is a member.
 constexpr arbiter::instant unreachable_after_answer = 10 * supervision::second;
-
-supervision::fault lost_device(const std::string& host) {
-    const bool is_local = corosync::is_device_client_down();
-    return {"quorum-device", "",
-            fmt::format("the quorum device {} is not connected{}", host,
-                        is_local ? ", because corosync-qdevice does not run" : ""),
-            is_local ? "Run systemctl start corosync-qdevice there"
-                     : "Run corosync-qdevice-tool -s there, and check corosync-qnetd on that host",
-            supervision::severity::degraded};
-}
 
 // A verify has a progress too, but all its disks are UpToDate.
 std::optional<unsigned> resync_percent(const control::snapshot& resource) {
@@ -233,9 +222,10 @@ void node_probes::examine_node() {
                    "run systemctl restart corosync there"});
     }
     std::ranges::copy(links_.poll(env_.cluster, in_corosync()), std::back_inserter(node_faults_));
-    if (!env_.cluster.quorum.device.empty() && !reaches_device_ &&
-        ticks_ * tick_interval > 5 * supervision::second) {
-        node_faults_.push_back(lost_device(env_.cluster.quorum.device_host));
+    // corosync-qdevice may start after this daemon.
+    if (const auto fault = device_.poll(env_.cluster.quorum);
+        fault && (device_.is_connected() || ticks_ * tick_interval > 5 * supervision::second)) {
+        node_faults_.push_back(*fault);
     }
     for (const fencing::device_facts& each : use_.fencing.fencer().facts().devices) {
         if (each.is == decltype(each.is)::broken) {
@@ -271,7 +261,7 @@ std::string node_probes::question_for_pacemaker() const {
     for (const node_id each : lines.empty() ? node_set{} : in_corosync()) {
         node_set others = in_corosync();
         others.erase(each);
-        if (!corosync::would_be_quorate(env_.cluster, others, reaches_device_)) {
+        if (!corosync::would_be_quorate(env_.cluster, others, device_.is_connected())) {
             lines += "quorum " + env_.cluster.name_of(each) + "\n";
         }
         const fencing_outlook fencing = env_.core.health().fencing_of(each);

@@ -20,6 +20,7 @@
 #include "daemon/lockstepd/health/link_probe.hpp"
 #include "daemon/lockstepd/health/network_probe.hpp"
 #include "daemon/lockstepd/health/network_watch.hpp"
+#include "daemon/lockstepd/health/quorum_device_probe.hpp"
 #include "daemon/lockstepd/health/rehearsal_probe.hpp"
 #include "daemon/lockstepd/health/resource_watches.hpp"
 #include "daemon/lockstepd/health/scheduling_probe.hpp"
@@ -48,7 +49,7 @@ public:
     void follow_node_list();
     // After a change of corosync's members.
     void probe_absent_nodes();
-    void set_reaches_device(bool reaches) { reaches_device_ = reaches; }
+    void device_connected(std::uint64_t connection) { device_.connected(connection); }
     // Before the core gets that report.
     void peer_reports(node_id from, const supervision::node_health& what);
     // After a change in the core.
@@ -109,7 +110,7 @@ private:
     edit_watch edits_{env_};
     std::vector<supervision::fault> node_faults_;
     node_set unreachable_;
-    bool reaches_device_ = false; // the quorum device
+    probes::quorum_device_probe device_{env_.loop};
     probes::scheduling_probe scheduling_;
     probes::network_watch cluster_network_{"cluster-network"};
     probes::network_watch replication_network_{"replication"};

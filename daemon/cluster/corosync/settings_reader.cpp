@@ -137,6 +137,8 @@ quorum_options read_quorum(open_map& map) {
     // corosync keeps the keys of corosync-qdevice as texts.
     const std::string port = map.text("quorum.device.net.port").value_or("");
     std::from_chars(port.data(), port.data() + port.size(), out.device_port);
+    out.device_sync_timeout_ms =
+        map.number("quorum.device.sync_timeout").value_or(out.device_sync_timeout_ms);
     return out;
 }
 

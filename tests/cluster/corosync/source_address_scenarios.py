@@ -82,6 +82,36 @@ def a_connection_from_the_service_address_is_not_safe(cluster, client):
     cluster.until_redundant()
 
 
+def a_fencing_device_of_pacemaker_is_not_reached_from_the_service_address(cluster, client):
+    primary, net = client.until_served(), cluster.net
+    host = net.device + "7"
+    primary.configure(f"primitive board stonith:fence_ipmilan params ip={host} pcmk_host_list=nobody meta target-role=Stopped\n")
+    route = (host, "dev", "eth0", "src", net.service)
+    primary.run("ip", "route", "add", *route)
+    until(lambda: f"the fencing device board is reached from the service address {net.service}"
+          in " ".join(primary.status_on_terminal().split()).partition("Not safe")[2], "the verdict names the device", 60)
+    primary.run("ip", "route", "delete", *route)
+    cluster.until_redundant()
+
+
+def a_slow_quorum_device_needs_a_long_wait(cluster, client):
+    """Debian has no qnetd before 3.0.1, so a script gives the answer that corosync-qdevice-tool has for one."""
+    node = client.until_served()
+    node.run("corosync-cmapctl", "-s", "quorum.device.sync_timeout", "u32", "4000")
+    node.run("lockstep", "reload")
+    restart_device(cluster)
+    cluster.until_redundant()
+    node.shell("cp /usr/sbin/corosync-qdevice-tool /run/tool")
+    node.write("/run/old-tool", "#!/bin/sh\n/run/tool \"$@\" | sed '/^KAP/s/Enabled/Unsupported by QNetd/'\n")
+    node.shell("chmod +x /run/old-tool; mount --bind /run/old-tool /usr/sbin/corosync-qdevice-tool")
+    restart_device(cluster)
+    until(lambda: "lockstep add-quorum-device" in " ".join(node.status_on_terminal().split()).partition("Not safe")[2],
+          "the verdict names the remedy", 30)
+    node.run("umount", "/usr/sbin/corosync-qdevice-tool")
+    restart_device(cluster)
+    cluster.until_redundant()
+
+
 def a_service_address_that_came_first_gives_way_to_the_own_one(cluster, client):
     primary = client.until_served()
     own = f"{primary.address}/24"
@@ -133,6 +163,8 @@ def run():
         with Client(cluster) as client:
             failed = run_scenarios([the_service_outlives_the_secondary_after_a_restart_of_the_device,
                                     a_connection_from_the_service_address_is_not_safe,
+                                    *[a_fencing_device_of_pacemaker_is_not_reached_from_the_service_address] * has_pacemaker,
+                                    *[a_slow_quorum_device_needs_a_long_wait] * (net.length == 24),
                                     *[a_move_leaves_no_route_behind] * (not has_pacemaker),
                                     *[a_service_address_that_came_first_gives_way_to_the_own_one] * (net.length == 64 and not has_pacemaker)],
                                    cluster, client, is_story=True)
