@@ -189,6 +189,13 @@ result<> check_foreign_writes(const std::vector<std::string>& links,
 
 } // namespace
 
+bool has_own_users(const services::service_declarations& declared) {
+    return std::ranges::any_of(declared.data_paths, [](const std::string& command) {
+        const auto report = facts::run_data_paths(command);
+        return report && report->has_own_users;
+    });
+}
+
 std::vector<std::string> links_in(const std::string& file) {
     std::vector<std::string> all;
     std::istringstream lines(run_to_end({{"drbdlinks", "-c", file, "list"}, {}, {}}).output);

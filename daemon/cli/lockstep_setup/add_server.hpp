@@ -31,6 +31,10 @@ std::string failure_of(const recipe::health_check& check);
 // place, its text and its remedy, separated by tabs.
 std::vector<error> warnings_of_recipes();
 
+// Whether a command of `data-paths` says that the owners of the service's files mean nothing on the
+// node. If none can answer, the owners count.
+bool has_own_users(const services::service_declarations& declared);
+
 // The sources of the links in a file of drbdlinks.
 std::vector<std::string> links_in(const std::string& file);
 

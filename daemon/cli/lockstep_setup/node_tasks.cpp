@@ -22,6 +22,7 @@
 #include "daemon/base/process/printable.hpp"
 #include "daemon/base/process/run_to_end.hpp"
 #include "daemon/cli/lockstep_setup/actions/service_files.hpp"
+#include "daemon/cli/lockstep_setup/add_server.hpp"
 #include "daemon/cli/lockstep_setup/system_units.hpp"
 #include "daemon/cli/recipe/needs.hpp"
 #include "daemon/cli/recipe/service_texts.hpp"
@@ -95,13 +96,11 @@ task_outcome owners_of_configured_links(const setup_files& files) {
     for (const auto& [name, policy] : settings->named()) {
         for (const services::service_step& step : policy.services) {
             const auto* const links = std::get_if<services::links_step>(&step.what);
-            if (links == nullptr || !drbdadm::may_be_up(name)) {
+            if (links == nullptr || !drbdadm::may_be_up(name) || has_own_users(policy.declared)) {
                 continue;
             }
-            std::istringstream lines(
-                run_to_end({{"drbdlinks", "-c", links->file, "list"}, {}, {}}).output);
-            for (std::string line; std::getline(lines, line);) {
-                note_owners_below(line.substr(0, line.find(' ')), made);
+            for (const std::string& each : links_in(links->file)) {
+                note_owners_below(each, made);
             }
         }
     }

@@ -169,7 +169,9 @@ result<node_task> read_service::run(const apply_here_options& how) const {
     // A hand-written service has only its steps, whose units must not start at boot either.
     made.disabled = listed.disabled.empty() ? made.required : listed.disabled;
     made.enabled = {"drbdlinksclean.service", "drbd.service"};
-    made.owners = owners_of(made.links);
+    if (!has_own_users(all->of(resource).declared)) {
+        made.owners = owners_of(made.links);
+    }
     return done.map([&made] { return made; });
 }
 
