@@ -1,5 +1,5 @@
 lockstep_program(lockstep-setup
-  SOURCES add_command.cpp add_plan.cpp add_server.cpp apply_command.cpp apply_engines.cpp apply_here.cpp
+  SOURCES add_command.cpp add_plan.cpp add_plan_text.cpp add_server.cpp apply_command.cpp apply_engines.cpp apply_here.cpp
           apply_links.cpp
           apply_steps.cpp changing_commands.cpp disk_trial.cpp findings.cpp installed_version.cpp lvm_filter.cpp main.cpp
           new_addresses.cpp node_tasks.cpp setup_command.cpp setup_takeover.cpp system_units.cpp this_host.cpp
