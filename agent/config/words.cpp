@@ -189,11 +189,11 @@ constexpr std::array net_words{
     word_of_9{"rdma-ctrl-sndbuf-size", other_driver},
     word_of_9{"resync-undo", {}},
     word_of_9{"tls", {}},
-    word_of_9{"write-back", {}},
     word_of_9{"tls-certificate", no_keyring},
     word_of_9{"tls-keyring", no_keyring},
     word_of_9{"tls-privkey", no_keyring},
     word_of_9{"transport", "TCP is the only transport", "tcp"},
+    word_of_9{"write-back", {}},
 };
 
 constexpr std::array disk_words{
