@@ -85,8 +85,8 @@ set(LOCKSTEP_ROOMS
     daemon/pacemaker/cib daemon/pacemaker/fence_handlers daemon/pacemaker/scores daemon/pacemaker/forecast
     daemon/supervision daemon/resource daemon/core
     daemon/lockstepd/control daemon/lockstepd/engines daemon/lockstepd/health daemon/lockstepd
-    daemon/cli/lockstep daemon/cli/cman daemon/cli/doctor daemon/cli/lint daemon/cli/setup daemon/cli/recipe
-    daemon/cli/transfer daemon/cli/versions daemon/cli/change daemon/cli/editing daemon/cli/invitation
+    daemon/cli/lockstep daemon/cli/cman daemon/cli/doctor daemon/cli/lint daemon/cli/editing daemon/cli/setup
+    daemon/cli/recipe daemon/cli/transfer daemon/cli/versions daemon/cli/change daemon/cli/invitation
     daemon/cli/rehearse daemon/cli/disaster_recovery daemon/cli/lockstep_setup
     ocf conf doc/man)
 if(LOCKSTEP_CORE)

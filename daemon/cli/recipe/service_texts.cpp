@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "daemon/cli/editing/outline.hpp"
 #include "daemon/services/steps/pacemaker_steps.hpp"
 #include "kernel/base/text_file.hpp"
 
@@ -126,7 +127,6 @@ std::string backup_advice(const recipe& what, const std::string& resource,
                               directory, resource);
 }
 
-// Braces may also stand in comments and quotes, so the parser judges each candidate.
 result<std::string> with_statements(const std::string& bytes, const std::string& file,
                                     const std::string& resource, const additions& wanted) {
     // Line feeds that are added to lines with CR alone would turn those into one line.
@@ -152,18 +152,19 @@ result<std::string> with_statements(const std::string& bytes, const std::string&
         return added.empty() ? bytes
                              : fmt::format("{}\nresource {} {{\n{}}}\n", settings, resource, added);
     }
-    const std::string_view last = wanted.services.empty() ? "rehearse" : "services";
-    for (std::size_t at = 0; (at = settings.find('}', at)) != std::string::npos; ++at) {
-        const std::string text = settings.substr(0, at) + (settings[at - 1] == '\n' ? "" : "\n") +
-                                 added + settings.substr(at);
-        const auto then = settings::parse_document(text, file);
-        const statement* const changed = then ? section_in(*then, resource) : nullptr;
-        if (changed != nullptr && has(*changed, last) && lacks(last)) {
-            return text;
-        }
+    if (!lacks(wanted.services.empty() ? "rehearse" : "services")) {
+        return fail("the services cannot be added to this section", section->where,
+                    "remove its block 'services'");
     }
-    return fail("the services cannot be added to this section", section->where,
-                "remove its block 'services'");
+    const auto outline =
+        editing::parse_outline(settings).value_or(std::vector<editing::statement>{});
+    const auto found = std::ranges::find(outline, section->words, &editing::statement::words);
+    if (found == outline.end() || found->body == 0) {
+        return fail("the services cannot be added to this section", section->where,
+                    fmt::format("write it as: resource {} {{ }}", resource));
+    }
+    const std::size_t brace = found->end - 1;
+    return std::string(settings).insert(brace, (settings[brace - 1] == '\n' ? "" : "\n") + added);
 }
 
 // Other steps and comments may have the same words, so the parser judges each candidate.
