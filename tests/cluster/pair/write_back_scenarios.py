@@ -93,7 +93,7 @@ class Story:
         cluster.start()
         for node in cluster.nodes:
             node.shell("drbdadm create-md r0 && drbdadm up r0")
-        script(self.primary, "drbdadm wait-connect r0; drbdadm -- --clear-bitmap new-current-uuid r0")
+        script(self.primary, "drbdadm wait-connect r0; drbdadm -- --clear-bitmap new-current-uuid r0/{0,1,2}")
         self.wait_until_whole()
         script(self.primary, f"drbdadm primary r0; {CREATE}", 300)
 
@@ -133,7 +133,7 @@ class Story:
             lines = self.primary.run("cat", f"/mnt/{name.lower()}/last").split()
             expect(len(lines) == 1000 and len(set(lines)) == 1, f"the last file on {name} is damaged")
             expect(int(lines[0]) >= self.acknowledged[name][-1], f"{name} has lost the file {self.acknowledged[name][-1]}")
-        newest = script(self.primary, "dd if=/dev/drbd2 bs=1M count=8 iflag=direct | tr -d '\\0' | sort -n | tail -1")
+        newest = script(self.primary, "dd if=/dev/drbd2 bs=1M count=8 iflag=direct status=none | tr -d '\\0' | sort -n | tail -1")
         self.unflushed_losses += int(newest) < self.acknowledged["direct"][-1]
 
     def bring_back(self):
