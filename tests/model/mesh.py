@@ -19,6 +19,7 @@ TIE = {"NODES": 3, "DISKS": 3, "FOUNDERS": 7}
 TIE_AND_DISK = {"NODES": 4, "DISKS": 11, "FOUNDERS": 7}
 FORWARDING = {"MODEL": "forwarding"}
 REMOTE_LOG = {"MODEL": "remote_log"}
+FLUSHES = {"MODEL": "flushes"}
 RESTORE = {"MODEL": "restore", "NODES": 3}
 RESTORE_OF_TWO = {"MODEL": "restore", "NODES": 2}
 
@@ -29,13 +30,16 @@ RULES = {"MAJORITY": THREE, "NEW_GENERATION": THREE, "TWO_GENERATIONS": THREE, "
          "DURABLE_REPLY": FORWARDING, "GRANT_WAITS": FORWARDING, "DEMOTION_DRAINS": FORWARDING,
          "WAIT_FOR_RECEIPT": REMOTE_LOG, "FLUSH_BEFORE_FORGET": REMOTE_LOG, "FLUSH_BEFORE_NAMING": REMOTE_LOG,
          "UNNAME_BEFORE_ALONE": REMOTE_LOG, "LOG_RECENT_EXTENT": REMOTE_LOG, "DROP_AT_LATER_WRITE": REMOTE_LOG,
+         "STABLE_HAS_FUA": FLUSHES, "SKIP_ONLY_STABLE": FLUSHES, "FLUSH_BEHIND_REPORTED": FLUSHES,
+         "OVERLAP_WAITS": FLUSHES, "FAILURE_STICKS": FLUSHES,
          "POSITIONS": RESTORE, "NO_VOTE": RESTORE, "LEAVES_SETS": RESTORE, "COUNTS_LATE": RESTORE,
          "ALONE_STANDS": RESTORE_OF_TWO, "OTHERS_RECORDS": RESTORE_OF_TWO, "RIGHT_WAITS": RESTORE_OF_TWO}
+VIOLATIONS = {"remote_log": "the disks may differ outside the log", "flushes": "a write is missing that the application may rely on"}
 SEARCHES = [("three disks", THREE, 3), ("two disks and a tie-breaker", TIE, 4), ("two Primaries", FORWARDING, 6),
             ("those and a new disk", TIE_AND_DISK, 2),
             ("those and a new tie-breaker", {"NODES": 4, "DISKS": 3, "FOUNDERS": 7}, 2),
             ("three disks and a new one", {"NODES": 4, "DISKS": 15, "FOUNDERS": 7}, 2),
-            ("a remote activity log", REMOTE_LOG, 2),
+            ("a remote activity log", REMOTE_LOG, 2), ("stable acknowledgements and write-back", FLUSHES, 3),
             ("a restored machine beside a voter", RESTORE, 1), ("a restored machine of two", RESTORE_OF_TWO, 1)]
 
 
@@ -63,7 +67,7 @@ def check() -> int:
     tap = Tap(len(RULES) + len(SEARCHES))
     for rule in RULES:
         story = counterexample(rule)
-        violation = "the disks may differ outside the log" if RULES[rule] is REMOTE_LOG else STALE
+        violation = VIOLATIONS.get(RULES[rule].get("MODEL"), STALE)
         found = ends_in(story, violation)
         tap.result(f"without {rule}: {violation}", found, "" if found else story)
     for name, shape, faults in SEARCHES:
