@@ -153,7 +153,7 @@ def the_secondarys_disk_fails(it):
 def metadata_that_fails_always_detaches(it):
     it.use("pass_on")
     it.fail(it.alpha, "write", "sdc1")
-    it.touch(it.alpha, 2100)  # an extent that is not in the activity log
+    it.touch(it.alpha, 5300)  # not in the activity log, which has the four extents after those of write()
     it.until_disks(it.alpha, "Diskless/UpToDate")
     it.until_record(it.gamma, primary=1, in_sync=[2])
     it.repair(it.alpha)
