@@ -1,19 +1,22 @@
 """The Primary of a resource with `write-back yes` loses power under ext4 with PostgreSQL and XFS with MariaDB.
 On the survivor both file systems are clean after their journals' replay, and all that was committed is there.
+Under lockstepd such a resource is "Safe", and fails over.
 
     write_back_scenarios.py STAGE [SEED]     prints TAP and the seed; $LOCKSTEP_KILLS sets the number of kills
 """
 
 import os
 import random
+import re
 import sys
 import time
 
 from harness.booted import BootedCluster
 from harness.checks import expect, until
 from harness.corosync import Lines
+from harness.real_services import PostgreSQL
 from harness.runner import main, run_scenarios
-from harness.servers import server_root
+from harness.servers import SERVICE_ADDRESS, server_cluster, server_root
 
 KILLS = int(os.environ.get("LOCKSTEP_KILLS", "4"))
 DISKS = {"ext4": 200 << 20, "xfs": 400 << 20, "raw": 16 << 20}
@@ -143,22 +146,39 @@ class Story:
         self.wait_until_whole()
 
 
-def killed_primaries_lose_no_commit(story):
-    for kill in range(1, KILLS + 1):
-        story.write_until_power_loss(kill * 1_000_000)
-        story.take_over()
-        story.find_all_that_was_committed()
-        story.bring_back()
+def killed_primaries_lose_no_commit(stage, seed):
+    with BootedCluster("write-back", f"{os.path.abspath(stage)}:{server_root()}", ("alpha", "beta")) as cluster:
+        story = Story(cluster, seed)
+        for kill in range(1, KILLS + 1):
+            story.write_until_power_loss(kill * 1_000_000)
+            story.take_over()
+            story.find_all_that_was_committed()
+            story.bring_back()
     counts = ", ".join(f"{name} {len(numbers)}" for name, numbers in story.acknowledged.items())
     print(f"# {KILLS} kills, {story.unflushed_losses} of them lost unflushed writes; acknowledged: {counts}")
     expect(story.unflushed_losses > 0, "no kill has lost an unflushed write, so the option had no effect")
 
 
+def a_running_service_takes_the_option_and_fails_over(stage, _seed):
+    with server_cluster("write-back-service", stage) as site:
+        database = PostgreSQL(site)
+        database.start(site.alpha)
+        site.add(site.alpha, "db", "postgresql")
+        site.until_safe("db")
+        site.alpha.shell("sed -i 's/protocol C;/& write-back yes;/' /etc/drbd.d/db.res && lockstep apply --yes", seconds=120)
+        for node in site.servers:
+            expect(re.search(r"write-back\s+yes;", node.run("drbdsetup", "show", "db")), f"{node.name} lacks the option")
+        site.until_safe("db")
+        stored = {number for number in range(10) if database.store(SERVICE_ADDRESS, number)}
+        expect(len(stored) == 10, f"the server has taken only {stored}")
+        site.alpha.power_off()
+        until(lambda: database.records(SERVICE_ADDRESS) == stored, "beta serves all records", 90)
+
+
 def run():
     seed = int(sys.argv[2]) if len(sys.argv) > 2 else random.randrange(1 << 30)
     print(f"# seed {seed}", flush=True)
-    with BootedCluster("write-back", f"{os.path.abspath(sys.argv[1])}:{server_root()}", ("alpha", "beta")) as cluster:
-        return run_scenarios([killed_primaries_lose_no_commit], Story(cluster, seed))
+    return run_scenarios([killed_primaries_lose_no_commit, a_running_service_takes_the_option_and_fails_over], sys.argv[1], seed)
 
 
 if __name__ == "__main__":
