@@ -102,6 +102,7 @@ private:
     void open_disk(replica::volume_number volume, const control::disk_place& place,
                    const options::disk_options& options, on_disk done) override;
     void close_disk(replica::volume_number volume) override;
+    void await_closed_disk(replica::volume_number volume, std::function<void()> done) override;
     void measure_disk(replica::volume_number volume, on_disk done) override;
     std::uint64_t disk_silent_ms(replica::volume_number volume) const override;
     std::optional<bool> device_open(replica::volume_number volume) const override;

@@ -37,6 +37,10 @@ void process::close_disk(replica::volume_number volume) {
     disk_released(volume);
 }
 
+void process::await_closed_disk(replica::volume_number volume, std::function<void()> done) {
+    ports_->disks().when_closed(volume, std::move(done));
+}
+
 void process::measure_disk(replica::volume_number volume, on_disk done) {
     done(ports_->disks().measure(volume));
 }

@@ -383,6 +383,21 @@ void volume_disks::close(replica::volume_number volume) {
         release(std::move(disk.metadata), {});
     }
     release(std::move(disk.data), std::move(disk.claimed));
+    report_closes();
+}
+
+void volume_disks::when_closed(replica::volume_number volume, std::function<void()> then) {
+    if (is_open(volume) || closes_pending_ != 0) {
+        awaiting_close_.emplace_back(volume, std::move(then));
+    } else {
+        then();
+    }
+}
+
+void volume_disks::report_closes() {
+    for (auto& [volume, then] : std::exchange(awaiting_close_, {})) {
+        when_closed(volume, std::move(then));
+    }
 }
 
 void volume_disks::release(std::unique_ptr<backing_disk> disk, std::vector<std::string> claimed) {
@@ -414,6 +429,7 @@ void volume_disks::close_descriptors(owned_fd disk, owned_fd discards,
         }
         --closes_pending_;
         if (closes_pending_ == 0) {
+            report_closes();
             for (const auto& waiting : std::exchange(opens_waiting_, {})) {
                 begin_open(waiting);
             }

@@ -93,6 +93,9 @@ public:
     std::size_t requests_under_way() const { return queue_.under_way(); }
     // Devices that were closed and are not gone yet.
     std::size_t closing() const;
+    // Calls back when the volume was closed, and other programs can open its devices. It does not
+    // wait for the requests of a hung disk.
+    void when_closed(replica::volume_number volume, std::function<void()> then);
 
 private:
     struct volume_disk {
@@ -120,6 +123,7 @@ private:
     void finish_open(const std::shared_ptr<opening>& what);
     void give_up(const std::shared_ptr<opening>& what, tl::unexpected<error> why);
     void release(std::unique_ptr<backing_disk> disk, std::vector<std::string> claimed);
+    void report_closes();
     void close_descriptors(owned_fd disk, owned_fd discards, std::vector<std::string> claimed);
     replica::disk_properties properties_of(const volume_disk& disk) const;
     static void sweep_deferred(deferred& self);
@@ -136,8 +140,9 @@ private:
         bool gone = false;
     };
     std::vector<std::unique_ptr<closing_disk>> closing_;
-    std::size_t closes_pending_ = 0;                        // in the keeper
-    std::vector<std::shared_ptr<opening>> opens_waiting_;   // for those closes
+    std::size_t closes_pending_ = 0;                      // in the keeper
+    std::vector<std::shared_ptr<opening>> opens_waiting_; // for those closes
+    std::vector<std::pair<replica::volume_number, std::function<void()>>> awaiting_close_;
     std::vector<std::unique_ptr<undo_gate>> stopped_gates_; // until they are idle
     later sweep_{*this, sweep_deferred};
 };

@@ -412,7 +412,7 @@ void resource_target::commands::opened(const request& what, replica::volume_numb
 void resource_target::commands::detach(const request& what, replica::volume_number volume,
                                        on_reply done) {
     resource_.detach(volume, what.force,
-                     [this, volume, by_intention = what.by_intention,
+                     [this, volume, by_intention = what.by_intention, force = what.force,
                       done = std::move(done)](const replica::outcome& end) {
                          if (end.ok) {
                              detach_requested_.insert(volume);
@@ -422,7 +422,12 @@ void resource_target::commands::detach(const request& what, replica::volume_numb
                              resource_.become_client(volume);
                              observed_();
                          }
-                         done(to_reply(end));
+                         if (end.ok && !force) {
+                             around_.await_closed_disk(volume,
+                                                       [done, end] { done(to_reply(end)); });
+                         } else {
+                             done(to_reply(end));
+                         }
                      });
 }
 

@@ -37,6 +37,8 @@ public:
     // The attach that followed was refused: gives the devices back. (After a successful attach
     // the replica does this with ports::release_disk().)
     virtual void close_disk(replica::volume_number volume) = 0;
+    // After a detach: until other programs can open the devices.
+    virtual void await_closed_disk(replica::volume_number volume, std::function<void()> done) = 0;
     // The sizes of the open devices as they are now (resize).
     virtual void measure_disk(replica::volume_number volume, on_disk done) = 0;
 

@@ -397,9 +397,11 @@ void a_block_device_is_used_exclusively_and_discards(void**) {
     disk_request read = request_of(op::read, 8192, 4096, on.at(0));
     assert_int_equal(on.run(read), 0);
     assert_true(*on.at(0) == std::byte{0});
+    owned_fd free_again;
+    on.disks->when_closed(
+        0, [&] { free_again.reset(::open(device.path.c_str(), O_RDWR | O_EXCL | O_CLOEXEC)); });
     on.disks->close(0);
     on.wait([&on] { return on.disks->closing() == 0; });
-    const owned_fd free_again(::open(device.path.c_str(), O_RDWR | O_EXCL | O_CLOEXEC));
     assert_true(free_again.valid());
     assert_int_equal(on.open(0, {device.path, device.path}).error().code, 114);
 }
