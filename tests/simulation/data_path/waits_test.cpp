@@ -131,6 +131,18 @@ void a_cold_write_waits_for_one_durable_write(void**) {
     }
 }
 
+void under_write_back_scattered_writes_wait_for_no_receipt(void**) {
+    mesh_settings given = larger_than_the_log(with_write_back(timed_pair()), 61);
+    given.each.log_slots_max = 64;
+    timed_story it(given);
+    it.set_delays(timed_story::long_wait, 0);
+    for (std::uint64_t count = 0; count < 180; ++count) {
+        assert_int_equal(it.waits_of(operation::write, count % 60 * format::al_extent_sectors, 8),
+                         0);
+        it.run_for(4 * timed_story::long_wait);
+    }
+}
+
 void a_sequential_writer_waits_only_for_its_first_extent(void**) {
     for (const mesh_settings& given : {timed_pair(), hosts(3)}) {
         timed_story it(larger_than_the_log(given, 25));
@@ -153,6 +165,7 @@ int main() {
         cmocka_unit_test(a_peer_that_begins_to_flush_is_waited_for),
         cmocka_unit_test(under_write_back_only_durable_steps_wait),
         cmocka_unit_test(a_cold_write_waits_for_one_durable_write),
+        cmocka_unit_test(under_write_back_scattered_writes_wait_for_no_receipt),
         cmocka_unit_test(a_sequential_writer_waits_only_for_its_first_extent),
     };
     return cmocka_run_group_tests(tests, nullptr, nullptr);

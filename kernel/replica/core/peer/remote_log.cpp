@@ -11,6 +11,11 @@ namespace lockstep::replica {
 constexpr instant hold_time_max = seconds(30);
 constexpr instant completion_poll = milliseconds(5);
 
+// A receipt costs a write nothing only if that waits for the peer anyway.
+static bool writes_wait_for_peer(const options::net_options& net) {
+    return net.protocol == options::protocol::c && !net.write_back;
+}
+
 remote_log::remote_log(peer_volume& there)
     : there_(there), wake_up_(there.own.context.clock, [] {}) {}
 
@@ -29,7 +34,7 @@ bool remote_log::is_in_sync() const {
     const options::net_options& net = there_.peer.net;
     const connection now = there_.state.connection;
     const bool carries_writes = own.state.role == role::primary
-                                    ? net.protocol == options::protocol::c
+                                    ? writes_wait_for_peer(net)
                                     : there_.state.peer_role == role::primary;
     return carries_writes && !net.allow_two_primaries &&
            (now == connection::connected || is_verify(now)) &&
@@ -74,8 +79,8 @@ void remote_log::mark(const app_request& write) {
 }
 
 bool remote_log::admit(const app_request& write) {
-    if (state_ != state::off && (write.at[there_.peer.id].log_number == 0 ||
-                                 there_.peer.net.protocol != options::protocol::c)) {
+    if (state_ != state::off &&
+        (write.at[there_.peer.id].log_number == 0 || !writes_wait_for_peer(there_.peer.net))) {
         end();
     }
     return covers(write);
