@@ -18,7 +18,7 @@ namespace fs = std::filesystem;
 using drbdlinks::configuration;
 
 // The check of the syntax reports a file that cannot be read.
-configuration links_in(const apply::file_set& files, const std::string& path) {
+configuration links_file_in(const apply::file_set& files, const std::string& path) {
     const auto found = files.find(fs::path(path).lexically_normal());
     return found == files.end() ? configuration{}
                                 : drbdlinks::parse_calls(found->second.content, path)
@@ -124,8 +124,8 @@ link_findings check_changed_links(const apply::file_set& before, const apply::fi
     for (const auto& [resource, policy] : wanted.named()) {
         for (const services::service_step& step : policy.services) {
             if (const auto* const links = std::get_if<services::links_step>(&step.what)) {
-                links_check(resource, links->file, links_in(before, links->file),
-                            links_in(after, links->file))
+                links_check(resource, links->file, links_file_in(before, links->file),
+                            links_file_in(after, links->file))
                     .run(found);
             }
         }
