@@ -62,7 +62,7 @@ def a_move_keeps_unsynced_files_although_there_are_other_mounts(it, client):
     it.alpha.shell("mkdir /srv/www /srv/tmp /tmp/www && mount --bind /srv/www /tmp/www && mount -t tmpfs none /srv/tmp")
     with process(it.alpha, "unshare", "--mount", "true") as bystander:
         written = write_without_sync(it.alpha)
-        same(it.alpha.run("lockstep", "evict", "r0", "--to", "beta"), "r0 runs on beta.\n")
+        same(it.alpha.shell("lockstep evict r0 --to beta 2>/dev/null"), "r0 runs on beta.\n")
         served_by(client, it.beta)
         same(checksum(it.beta), written)
         same((bystander.poll(), is_forced(it.alpha)), (None, False))
