@@ -97,10 +97,12 @@ void under_protocol_c_fua_waits_for_the_flush_of_a_peer_of_an_old_version(void**
         it.net.dialect.version_max = version;
         it.up_and_synced();
         it.nodes[1]->data_disk(0).faults.flush_latency = 5 * second;
+        const std::uint64_t before = it.nodes[1]->data_disk(0).flushes;
         it.write(0, 0, 0, 8, true);
-        const bool done = done_within_a_second(it);
-        it.expect(done == (version == 101), "done only where FUA does it");
+        it.expect(!done_within_a_second(it), "it waits for the peer's disk");
         it.expect(it.run_until([&] { return it.quiet(); }, 10 * second), "done in the end");
+        it.expect((it.nodes[1]->data_disk(0).flushes == before) == (version == 101),
+                  "done without a flush only where FUA does it");
     }
 }
 

@@ -112,6 +112,24 @@ void under_write_back_only_durable_steps_wait(void**) {
                        "1 2 2 4 4 0", "1 2 2 4 4 0");
 }
 
+// A disk does one flush at a time, so a commit would wait behind any other one.
+void a_slow_disk_gets_only_the_flushes_of_the_commits(void**) {
+    for (const auto& [stream, flushes] : {std::pair{"WF", 0U}, std::pair{"WWF", 10U}}) {
+        timed_story it(timed_pair());
+        it.set_delays(20'000, 40 * millisecond);
+        const auto commit_ten_times = [&it, requests = std::string(stream)] {
+            const std::uint64_t before = it.nodes[1]->data_disk(0).counters.flushes;
+            for (std::size_t at = 0; at < 10 * requests.size(); ++at) {
+                it.waits_of(requests.substr(at % requests.size(), 1));
+                it.run_for(60 * millisecond);
+            }
+            return it.nodes[1]->data_disk(0).counters.flushes - before;
+        };
+        commit_ten_times();
+        assert_int_equal(commit_ten_times(), flushes);
+    }
+}
+
 mesh_settings larger_than_the_log(mesh_settings given, std::uint64_t extents) {
     given.each.device_sectors = extents * format::al_extent_sectors;
     given.each.disk.resync_rate_kib = 4 << 20;
@@ -164,6 +182,7 @@ int main() {
         cmocka_unit_test(one_peer_with_a_cache_is_flushed),
         cmocka_unit_test(a_peer_that_begins_to_flush_is_waited_for),
         cmocka_unit_test(under_write_back_only_durable_steps_wait),
+        cmocka_unit_test(a_slow_disk_gets_only_the_flushes_of_the_commits),
         cmocka_unit_test(a_cold_write_waits_for_one_durable_write),
         cmocka_unit_test(under_write_back_scattered_writes_wait_for_no_receipt),
         cmocka_unit_test(a_sequential_writer_waits_only_for_its_first_extent),

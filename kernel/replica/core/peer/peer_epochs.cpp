@@ -3,6 +3,7 @@
 #include "kernel/replica/core/peer/peer_epochs.hpp"
 
 #include "kernel/replica/core/disk/disks.hpp"
+#include "kernel/replica/core/peer/flush_pacing.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
 namespace lockstep::replica {
@@ -13,7 +14,7 @@ namespace {
 
 // How long, and for how many writes, a flush is put off while writes go on and nobody waits for it.
 // Meanwhile the sender keeps these writes in its activity log, and resyncs them if this node dies.
-constexpr instant flush_put_off_max = milliseconds(50);
+constexpr instant flush_put_off_min = milliseconds(50);
 constexpr std::uint32_t put_off_writes_max = 1024;
 
 } // namespace
@@ -43,6 +44,12 @@ peer_epoch* peer_epochs::open_epoch() {
     return open;
 }
 
+bool peer_epochs::is_durable_when_done(const peer_request& write) const {
+    return write.op == disk_request::operation::write && write.size != 0 &&
+           (write.flags & wire::data_flag::fua) != 0 && peer_.handshake.peer_is_lockstep() &&
+           !peer_.net.allow_two_primaries;
+}
+
 bool peer_epochs::add(peer_request& write) {
     peer_epoch* const open = open_epoch();
     if (open == nullptr) {
@@ -50,6 +57,7 @@ bool peer_epochs::add(peer_request& write) {
     }
     ++open->writes;
     ++open->active;
+    open->durable += is_durable_when_done(write) ? 1 : 0;
     write.of = open;
     write.epoch_serial = open->serial;
     if (!open->holds_later && (!peer_.handshake.peer_is_lockstep() ||
@@ -119,7 +127,7 @@ void peer_epochs::barrier_received(const wire::barrier& barrier) {
         return;
     }
     if (!put_off_.armed()) {
-        put_off_.arm(context_.now() + flush_put_off_max);
+        put_off_.arm(context_.now() + flush_put_off(flush_put_off_min, last_flush_, peer_.net));
     }
     advance();
 }
@@ -180,11 +188,17 @@ bool peer_epochs::flush() {
     if (flushes_pending_ > 0) {
         return true;
     }
+    bool is_needed = false;
     for (peer_epoch* each = epochs_.front(); each != nullptr && ready(*each);
          each = epochs_.after(*each)) {
         each->flushed = true;
+        is_needed |= each->durable != each->writes;
         flushing_through_ = each->serial;
     }
+    if (!is_needed) {
+        return false;
+    }
+    flush_began_ = context_.now();
     std::size_t slot = 0;
     for (auto& [number, target] : context_.volumes) {
         // A disk that is about to be detached has to keep its promises too.
@@ -224,6 +238,7 @@ void peer_epochs::flush_failed() {
 
 void peer_epochs::flushed(volume_number number, int error) {
     --flushes_pending_;
+    last_flush_ = context_.now() - flush_began_;
     if (error != 0) {
         flush_failed();
         if (peer_volume* target = peer_.find(number)) {

@@ -41,6 +41,7 @@ struct peer_epoch : list_hook<in_receiver> {
     std::array<std::byte, 4> number{};
     std::uint32_t writes = 0;
     std::uint32_t refused = 0; // writes that were answered by NEG_ACK
+    std::uint32_t durable = 0; // writes with FUA, which need no flush
     std::uint32_t active = 0;  // writes not done, waiting ones included
     bool ended = false;
     bool holds_later = false; // writes of later epochs wait until it is durable
@@ -92,6 +93,7 @@ private:
     };
 
     peer_epoch* open_epoch();
+    bool is_durable_when_done(const peer_request& write) const;
     bool ready(const peer_epoch& which) const;
     bool flush_is_due(const peer_epoch& oldest) const;
     void advance();
@@ -115,7 +117,9 @@ private:
     std::uint64_t flushing_through_ = 0; // the last epoch that they cover
     std::uint64_t due_through_ = 0;      // up to this one nothing is put off
     std::uint32_t put_off_writes_ = 0;   // that have come since
-    timer put_off_;                      // ends the putting off
+    instant flush_began_ = 0;
+    instant last_flush_ = 0; // how long it took
+    timer put_off_;          // ends the putting off
 };
 
 } // namespace lockstep::replica

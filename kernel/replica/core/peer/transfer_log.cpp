@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "kernel/replica/core/application/write_path.hpp"
+#include "kernel/replica/core/peer/flush_pacing.hpp"
 #include "kernel/replica/core/resource_context.hpp"
 
 namespace lockstep::replica {
@@ -12,7 +13,7 @@ namespace lockstep::replica {
 namespace {
 
 // How long a barrier waits for a next write. When none comes the peer is told to flush at once.
-constexpr instant barrier_put_off_max = milliseconds(10);
+constexpr instant barrier_put_off_min = milliseconds(10);
 
 } // namespace
 
@@ -175,7 +176,7 @@ void transfer_log::queue_ran_dry() {
     if (!may_put_off()) {
         send_barriers(nullptr);
     } else if (unsent_ != nullptr && unsent_->closed && !put_off_.armed()) {
-        put_off_.arm(context_.now() + barrier_put_off_max);
+        put_off_.arm(context_.now() + flush_put_off(barrier_put_off_min, last_flush_, peer_.net));
     }
 }
 
@@ -250,6 +251,9 @@ void transfer_log::barrier_acknowledged(const wire::barrier_ack& ack, const for_
         return;
     }
     last_progress_ = context_.now();
+    if (!oldest->flushes.empty()) {
+        last_flush_ = context_.now() - oldest->barrier_sent_at;
+    }
     retire(*oldest, on_stable);
     pool_.shrink();
 }

@@ -151,6 +151,7 @@ private:
     object_pool<epoch> pool_;
     intrusive_list<epoch, in_log> epochs_;
     epoch* unsent_ = nullptr; // the oldest whose barrier has not been sent
+    instant last_flush_ = 0;  // how long an application has waited for the peer's
     timer put_off_;           // ends the waiting of barriers for a next write
     std::uint32_t next_number_ = 0;
     // The number of the newest epoch with a completed write that the peer's cache may hold.
