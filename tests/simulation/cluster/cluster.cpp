@@ -354,7 +354,7 @@ void cluster::tell_of_corosync(node_id id) {
     }
     bool is_quorate = 2 * nodes.size() > size();
     if (settings_.daemon.quorum_device) {
-        device_votes_for_ = is_quorate ? 0 : device_votes_for_;
+        device_votes_for_ = is_quorate && own.powered ? 0 : device_votes_for_;
         is_quorate = is_quorate || (!own.still && own.is_plugged && has_vote_of_device(id));
         at(id).post_soon(
             daemon::events::device_connected{own.is_plugged ? own.device_connection : 0});
