@@ -238,6 +238,15 @@ bool mesh_arbiter::must_fence_primary(const resource_record& record) const {
     });
 }
 
+// Only a node that is online can be recognized as restored. The engine of any other one may have
+// forgotten writes, so a quorum with it proves nothing.
+bool mesh_arbiter::has_unchecked_peer() const {
+    return std::ranges::any_of(settings_.mesh, [this](const mesh_host& each) {
+        return each.node != 0 && (engine_->mesh.connected & each.bit) != 0 &&
+               !ports_.members().contains(each.node);
+    });
+}
+
 void mesh_arbiter::demote_with_errors() {
     role_.expire(ports_.now());
     if (!role_.is_demoting()) {
@@ -301,7 +310,7 @@ std::optional<change> mesh_arbiter::change_of_set(const resource_record& record)
     }
     // A Primary may have left this node out, and have lost its quorum before it wrote anything.
     if (engine_->up_to_date && !engine_->peer_primary && !record.in_sync.contains(settings_.self) &&
-        !is_before(joined_until_)) {
+        !is_before(joined_until_) && !has_unchecked_peer()) {
         return join_by_quorum{};
     }
     const auto is_good = [&good](node_id node) { return good.contains(node); };

@@ -45,6 +45,7 @@ private:
     reason next_step();
     void keep_links();
     void isolate_unreachable_primary();
+    bool has_unchecked_peer() const;
     bool must_fence_primary(const resource_record& record) const;
     void demote_with_errors();
     reason obstacle(const resource_record& record) const;

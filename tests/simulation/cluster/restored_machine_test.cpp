@@ -13,7 +13,7 @@ using namespace lockstep::simulation;
 constexpr node_id alpha = 1;
 constexpr node_id beta = 2;
 constexpr node_id third = 3;
-constexpr std::uint64_t seeds = 5;
+constexpr std::uint64_t seeds = 10;
 // It outlasts each wait of the daemons.
 constexpr instant long_time = 200 * second;
 
@@ -211,6 +211,21 @@ void an_old_image_and_a_stale_replica_do_not_outvote_the_current_one(void**) {
     });
 }
 
+void nor_while_the_daemon_of_the_old_image_is_down(void**) {
+    for_each_seed(shape::three_replicas, [](site& it) {
+        it.move_to(beta);
+        const cluster::machine_image old = it.nodes.image_of(beta);
+        it.go_on_without(alpha);
+        it.exchange(beta, old);
+        it.engines->cut_off(third - 1, true);
+        it.nodes.power_on(beta);
+        it.pass(5 * second);
+        it.nodes.kill_daemon(beta);
+        it.nodes.power_on(alpha);
+        it.expect_no_promotion({alpha, beta});
+    });
+}
+
 void a_restored_standby_returns_without_an_administrator(void**) {
     for (const shape form : {shape::voter, shape::quorum_device, shape::three_replicas}) {
         for_each_seed(form, [](site& it) {
@@ -300,6 +315,7 @@ int main() {
         cmocka_unit_test(an_old_image_is_not_current_beside_a_tie_breaker),
         cmocka_unit_test(an_image_of_the_present_view_is_recognized_too),
         cmocka_unit_test(an_old_image_and_a_stale_replica_do_not_outvote_the_current_one),
+        cmocka_unit_test(nor_while_the_daemon_of_the_old_image_is_down),
         cmocka_unit_test(a_restored_standby_returns_without_an_administrator),
         cmocka_unit_test(one_of_two_nodes_is_not_believed_with_an_old_image),
         cmocka_unit_test(a_restored_right_waits_for_the_cable),
