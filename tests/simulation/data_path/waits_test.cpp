@@ -121,7 +121,7 @@ void a_slow_disk_gets_only_the_flushes_of_the_commits(void**) {
             const std::uint64_t before = it.nodes[1]->data_disk(0).counters.flushes;
             for (std::size_t at = 0; at < 10 * requests.size(); ++at) {
                 it.waits_of(requests.substr(at % requests.size(), 1));
-                it.run_for(60 * millisecond);
+                it.run_for(20 * millisecond);
             }
             return it.nodes[1]->data_disk(0).counters.flushes - before;
         };
