@@ -1,11 +1,12 @@
 """doc/performance.md: the figures that an administrator asks for, each beside its reference. One run measures
-the host, and one the virtual machines that have the in-kernel DRBD."""
+the host, and two the virtual machines that have the in-kernel DRBD."""
 
 import sys
 from collections.abc import Callable
 from functools import partial
 from typing import NamedTuple
 
+import commit_waits
 import large_volumes
 import outages
 from large_volumes import allocated, depth, fio, in_turns, median_latencies, spread, warm_up
@@ -38,7 +39,7 @@ TABLES = {
     },
     "a client's outage": {name: (f"outage: {name}", against) for name, (_, _, against) in outages.USUAL.items()},
 }
-# The words of the page; then the row of the group `machine`.
+# The words of the page; then the row of the group `machine-processor`.
 GUEST_ROWS = {
     "adjacent writes of 4 KiB, one at a time": "adjacent writes, depth 1",
     "these, 32 at a time": "adjacent writes, depth 32",
@@ -96,6 +97,25 @@ def guest_table(report):
     return [*lines, "", f"Their host: {report.host()}."]
 
 
+def commit_tables(report):
+    def row(disks, name, stack, against):
+        return report.values[commit_waits.row_name(disks, name, stack), against]
+
+    lines = []
+    for disks in commit_waits.HARDWARE:
+        lines += [f"| on {disks}, in round trips | Lockstep, ublk | loop | ublk, `write-back` | {KERNEL} | md-raid1 | floor |",
+                  "|---" + "|---:" * 6 + "|"]
+        for load in commit_waits.LOADS:
+            rows = [row(disks, load, each, commit_waits.FLOOR) for each in commit_waits.STACKS]
+            lines.append(f"| {load} | " + " | ".join(f"{each:.1f}" for each in (*(value for value, _, _ in rows), rows[0][1])) + " |")
+        for rival in KERNEL, commit_waits.BETTER:
+            means = (row(disks, "mean speed", each, rival)[0] for each in commit_waits.STACKS[:3])
+            lines.append(f"| **mean speed against {rival}** | " + " | ".join(f"**{each:.2f}**" for each in means) + " | | | |")
+        lines.append("")
+    median, most = (report.values[f"processor time in a row, {each}", "a tenth"][0] for each in ("median", "at most"))
+    return [*lines, f"Their host: {report.host()}. Processor time is {median:.0f} % of the median figure, and at most {most:.0f} %."]
+
+
 class Block(NamedTuple):
     """The part of the page that one run writes."""
     begin: str
@@ -106,11 +126,12 @@ class Block(NamedTuple):
 
 HOST = Block("<!-- results of tests/bench/run -->", "<!-- end of results -->",
              ("overview", "tls", "pgbench", "resync", "yielding", "usual-outages"), host_tables)
-GUESTS = Block("<!-- results of tests/bench/run machine -->", "<!-- end of the results of machine -->", ("machine",), guest_table)
+GUESTS = {group: Block(f"<!-- results of tests/bench/run {group} -->", f"<!-- end of the results of {group} -->", (group,), tables)
+          for group, tables in (("machine", commit_tables), ("machine-processor", guest_table))}
 
 
 def block_for(groups):
-    return GUESTS if "machine" in groups else HOST
+    return next((GUESTS[each] for each in groups if each in GUESTS), HOST)
 
 
 def parts_of(path, block):

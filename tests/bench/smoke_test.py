@@ -82,7 +82,7 @@ def a_page_without_a_place_is_refused(directory):
 
 
 def the_guests_have_their_own_place(directory):
-    path, host, guests = f"{directory}/both.md", manual_page.HOST, manual_page.block_for(["machine"])
+    path, host, guests = f"{directory}/both.md", manual_page.HOST, manual_page.block_for(["machine-processor"])
     kept = f"{host.begin}\nthe host\n{host.end}\n{guests.begin}\n"
     with open(path, "w", encoding="utf-8") as file:
         file.write(f"{kept}last year\n{guests.end}\n")

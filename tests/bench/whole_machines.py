@@ -13,7 +13,7 @@ from pathlib import Path
 
 from harness.checks import until
 from harness.machine.machine_pair import DISKS, MachinePair, room_with_ublk
-from harness.machine.machines import Machine
+from harness.machine.machines import Machine, Room
 from harness.package import make_package
 
 from large_volumes import spread
@@ -21,6 +21,7 @@ from request_cost import LOADS
 from servers import built
 
 KERNEL, UBLK, LOOP, BARE = "the in-kernel DRBD", "ublk", "loop", "bare mirror"
+BARE_PAIRS = {BARE: (7799, ""), "bare mirror with receipts": (7798, "--receipts")}
 MINORS = {UBLK: 0, LOOP: 1, KERNEL: 2}
 ORIGINAL = Path("/lib/drbd/drbdsetup-84")
 TURN_MS = 300
@@ -92,18 +93,19 @@ def first_sync(pair: MachinePair, kind: str, has_writer: bool = False) -> float:
     return (128 - int(left) / 1024) / (float(ended) - float(began))
 
 
-def start_bare_pair(pair: MachinePair, program: Path) -> None:
-    """It leaves the name of its device in /run/bare."""
-    for each, words in ((pair.beta, f"peer {pair.beta.address} 7799 0"), (pair.alpha, f"ublk {pair.beta.address} 7799")):
-        each.put(program, "/root/bare_mirror")
-        each.run(f"""chmod +x /root/bare_mirror
-                     read -r -t 60 said < <(exec setsid /root/bare_mirror /dev/vg/bare {words} </dev/null 2>&1)
-                     echo "$said" | tee /run/bare
-                     grep -qE '^(listening|/dev/)' /run/bare""")
+def start_bare_pair(pair: MachinePair, program: Path, kind: str = BARE) -> None:
+    """It leaves the name of its device in /run/bare.PORT."""
+    port, options = BARE_PAIRS[kind]
+    for each, words in ((pair.beta, f"peer {pair.beta.address} {port} 0"), (pair.alpha, f"ublk {pair.beta.address} {port}")):
+        each.put(program, f"/root/bare.{port}")
+        each.run(f"""chmod +x /root/bare.{port}
+                     read -r -t 60 said < <(exec setsid /root/bare.{port} /dev/vg/bare {words} {options} </dev/null 2>&1)
+                     echo "$said" | tee /run/bare.{port}
+                     grep -qE '^(listening|/dev/)' /run/bare.{port}""")
 
 
 def device_of(kind: str) -> str:
-    return "$(cat /run/bare)" if kind == BARE else f"/dev/drbd{MINORS[kind]}"
+    return f"$(cat /run/bare.{BARE_PAIRS[kind][0]})" if kind in BARE_PAIRS else f"/dev/drbd{MINORS[kind]}"
 
 
 def in_turns(pair: MachinePair, kinds: list[str], job: str, turns: int) -> dict[str, float]:
@@ -167,10 +169,16 @@ def pause_ms(pair: MachinePair) -> float:
     return json.loads(said[said.index("{"):])["jobs"][0]["write"]["lat_ns"]["max"] / 1e6
 
 
+def bench_room(package: Path) -> Room:
+    """All groups share one image."""
+    return room_with_ublk(Path.home() / ".cache/lockstep/machine-images", package, "mdadm", "nvme-cli", "sqlite3", "postgresql",
+                          "mariadb-server", idle=["postgresql", "mariadb"], memory_mib=1024)
+
+
 @contextlib.contextmanager
 def guests(bench) -> Iterator[MachinePair]:
     package = Path(make_package(Path(bench.stage).parent))
-    with room_with_ublk(Path.home() / ".cache/lockstep/machine-images", package) as room:
+    with bench_room(package) as room:
         pair = MachinePair(room, package, [DISKS[0], "802G"])
         for each in pair.both:
             each.put(ORIGINAL, drbdsetup(KERNEL))
@@ -192,11 +200,12 @@ def medians(runs: int, measure: Callable[[str], float]) -> dict[str, float]:
     return {kind: statistics.median(each[kind] for each in turns) for kind in MINORS}
 
 
-def machine(bench) -> None:
+def processor_time(bench) -> None:
     bare_mirror = Path(built(bench, "bench/bare_mirror"))
     with guests(bench) as pair:
         rows(bench, "resync beside 20 fsyncs a second", {kind: first_sync(pair, kind, True) for kind in MINORS}, "MiB/s", 10)
-        start_bare_pair(pair, bare_mirror)
+        for kind in BARE_PAIRS:
+            start_bare_pair(pair, bare_mirror, kind)
         for kind in MINORS:
             create(pair, kind, "large")
             pair.alpha.run(f"""{drbdsetup(kind)} new-current-uuid {MINORS[kind]} --clear-bitmap
@@ -205,7 +214,7 @@ def machine(bench) -> None:
             words = f"--rw=randwrite --norandommap {' '.join(spread())}"
             in_turns(pair, [*MINORS], f"{words} --iodepth=32", 20)  # fills the activity logs, and sets the marks
             rows(bench, f"spread writes, depth {depth}",
-                 in_turns(pair, [*MINORS, BARE], f"{words} --iodepth={depth}", turns_of(bench)), "iops", 2)
+                 in_turns(pair, [*MINORS, *BARE_PAIRS], f"{words} --iodepth={depth}", turns_of(bench)), "iops", 2)
         for what, words in JOBS.items():
             in_turns(pair, [*MINORS], f"{words} --size=120M", 3)  # fills the activity logs, and the emulator's cache
             rows(bench, what, in_turns(pair, [*MINORS], f"{words} --size=120M", turns_of(bench)), "iops", None)

@@ -40,10 +40,10 @@ def room_for(images: Path, package: Path, suite: str, *more_packages: str, **opt
     return room
 
 
-def room_with_ublk(images: Path, package: Path, *more_packages: str) -> Room:
+def room_with_ublk(images: Path, package: Path, *more_packages: str, **options) -> Room:
     """Debian 12's own kernel has none."""
     return room_for(images, package, guest_suite("bookworm-backports" if debian() == "bookworm" else debian()),
-                    "fio", *more_packages)
+                    "fio", *more_packages, **options)
 
 
 def install(machine: Machine, package: Path, for_volumes: str) -> None:
