@@ -48,11 +48,12 @@ def timed_commands(bench, fleet):
     yield STATUS, statistics.median(seconds(lambda: alpha.on_terminal("lockstep", "status")) for _ in range(bench.runs))
     yield "the exporter", typed("lockstep-exporter --once")
     yield "doctor", typed("lockstep doctor || test $? = 1")
+    alpha.shell("""mkdir -p /etc/drbd.d; echo 'include "drbd.d/*.res";' >>/etc/drbd.conf""")  # add needs that line
     yield "apply", typed("echo '# a comment' >>/etc/lockstep.conf; lockstep apply --yes")
     alpha.write("/etc/lockstep/recipes/files.conf", RECIPE)
     yield "add --dry-run", typed("lockstep add files --recipe files --disk /dev/spare --dry-run")
     yield "evict", typed("lockstep evict r0", move_back, 1)
-    yield "drain", typed("lockstep drain --wait 1000", runs=1)
+    yield "drain", typed("lockstep drain", runs=1)
     fleet.kill_daemon(alpha)
     alpha.shell("drbdadm down all", seconds=LIMIT)
     yield "drbdadm up all", typed("drbdadm up all", runs=1)
