@@ -131,6 +131,10 @@ void write_volume(section_editor& editor, const std::string& host, const config:
     const auto write = [&](const std::string& keyword, const std::string& line) {
         editor.apply([&](const std::string& text, const statement& section) {
             const statement* const on = find(section.block, {"on", host});
+            if (on ==
+                nullptr) { // words without a semicolon have swallowed it, so the file is invalid
+                return text;
+            }
             const statement* const scope =
                 volume.implicit ? on : find(on->block, {"volume", std::to_string(volume.number)});
             return scope != nullptr ? with_statement(text, *scope, keyword, line)
