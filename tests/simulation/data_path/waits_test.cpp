@@ -108,8 +108,9 @@ void a_peer_that_begins_to_flush_is_waited_for(void**) {
 
 void under_write_back_only_durable_steps_wait(void**) {
     expect_round_trips(with_write_back, "1 2 2 4 4 0", "1 2 2 4 4 0");
-    expect_round_trips([](mesh_settings given) { return without_caches(with_write_back(given)); },
-                       "1 2 2 4 4 0", "1 2 2 4 4 0");
+    expect_round_trips(
+        [](mesh_settings given) { return without_caches(with_write_back(std::move(given))); },
+        "1 2 2 4 4 0", "1 2 2 4 4 0");
 }
 
 // A disk does one flush at a time, so a commit would wait behind any other one.

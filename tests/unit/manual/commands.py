@@ -19,7 +19,7 @@ REDIRECTIONS = {">", ">>", "<", ">&"}
 # Of other packages or of the reader, which need not be installed here.
 UNITS_OF_OTHERS = ("postgresql", "wg-quick@", "backup-db")
 # Programs of Debian and of the other packages that a cluster is made of: their long options are looked for.
-SYSTEM = {"apt-get", "blockdev", "chmod", "chown", "corosync-quorumtool", "cp", "crm_mon", "dd", "find", "journalctl", "lockstepd",
+SYSTEM = {"apt-get", "blockdev", "chmod", "chown", "corosync-quorumtool", "cp", "crm_mon", "dd", "find", "fio", "journalctl", "lockstepd",
           "dpkg-buildpackage", "e2fsck", "ln", "mkdir", "mkfs.ext4", "mount", "rm", "rmmod", "stonith_admin", "umount", "uname", "useradd"}
 
 
