@@ -116,6 +116,8 @@ def on_path(programs: Programs, name: str, *words: str) -> str:
         return "no such program"
     options = {word.partition("=")[0] for word in words if word.startswith("--")}
     usage = programs.run(name, "--help").stdout if options else ""
+    if name == "fio":  # it lists the options of a job apart, and without dashes
+        usage += "".join(f" --{line.split()[0]}" for line in programs.run(name, "--cmdhelp").stdout.splitlines() if line.strip())
     return "".join(f"no option {each}\n" for each in sorted(options) if each not in usage)
 
 
