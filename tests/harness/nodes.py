@@ -282,11 +282,14 @@ class Node:
     def on_terminal(self, *words, seconds=3):
         ours, its = os.openpty()
         with open(ours, "rb", buffering=0) as screen:
-            with open(its, "wb") as terminal, contextlib.suppress(Failed):
-                subprocess.run(self.command("NO_COLOR=1", "timeout", seconds, *words), check=False,
-                               stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal)
+            with open(its, "wb") as terminal:
+                try:
+                    program = subprocess.Popen(self.command("NO_COLOR=1", "timeout", seconds, *words),
+                                               stdin=subprocess.DEVNULL, stdout=terminal, stderr=terminal)
+                except Failed:
+                    return ""
             text = b""
-            with contextlib.suppress(OSError):  # the end of a terminal is an error
+            with program, contextlib.suppress(OSError):  # the end of a terminal is an error
                 while piece := screen.read(4096):
                     text += piece
             return text.decode()
