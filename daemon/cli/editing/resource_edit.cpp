@@ -131,8 +131,8 @@ void write_volume(section_editor& editor, const std::string& host, const config:
     const auto write = [&](const std::string& keyword, const std::string& line) {
         editor.apply([&](const std::string& text, const statement& section) {
             const statement* const on = find(section.block, {"on", host});
-            if (on ==
-                nullptr) { // words without a semicolon have swallowed it, so the file is invalid
+            // In an invalid file, words without a semicolon can swallow the new section.
+            if (on == nullptr) {
                 return text;
             }
             const statement* const scope =
